@@ -82,10 +82,12 @@ export interface TransportSink {
 }
 
 /**
- * A reply that is produced asynchronously, for example by reading from disk. The connection stays open afterwards, so
- * that a channel (lib/platform/net/channel.ts) can reuse it for its next request.
+ * A reply that is produced asynchronously, for example by reading from disk. By default, the connection stays open
+ * afterwards, so that a channel (lib/platform/net/channel.ts) can reuse it for its next request.
  */
 export interface LateReply {
+  /** True to send the reply without flow control and then close the connection, as after an immediate reply. */
+  readonly endsStream?: boolean;
   /** The timeout for producing and sending the reply. Overrides the normal timeout. */
   readonly timeoutMs: number;
   /**

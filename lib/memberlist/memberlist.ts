@@ -8,6 +8,7 @@ import {
   type CorePorts,
   type ExchangeStream,
   type FrameReader,
+  type LateReply,
   LogLevel,
   type TransportSink,
 } from "../base/ports.ts";
@@ -437,7 +438,7 @@ export class Memberlist implements TransportSink {
     return this.#parts.frames.newFrameReader("request");
   }
 
-  onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | null {
+  onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | LateReply | null {
     return this.#state === "running" ? this.#server.onExchange(from, request, stream) : null;
   }
 

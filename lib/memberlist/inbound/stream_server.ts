@@ -2,7 +2,7 @@
 import type { Address } from "../../base/address.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { type TransportError, WireError } from "../../base/errors.ts";
-import { type ExchangeStream, LogLevel } from "../../base/ports.ts";
+import { type ExchangeStream, type LateReply, LogLevel } from "../../base/ports.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { MemberlistEngine } from "../engine.ts";
@@ -64,7 +64,7 @@ export class StreamServer {
    * @param request must not be modified after the call, because a push/pull may still be reading it in the background.
    * @returns the reply, or null to close the stream without a reply.
    */
-  onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | null {
+  onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | LateReply | null {
     const { counters, metrics, peerLog } = this.#engine;
     metrics.counter("memberlist.tcp.accept", 1);
     peerLog.log(LogLevel.debug, `memberlist: Stream connection from=${from}`);
@@ -74,8 +74,8 @@ export class StreamServer {
       what = FAILURES.get(message[0]!) ?? "";
       const reply = this.#dispatch(from, message, stream);
       counters.streamsServed++;
-      if (reply !== null) metrics.counter("memberlist.tcp.sent", reply.length);
-      return reply;
+      if (reply === null || !("create" in reply)) return this.#countSent(reply);
+      return { ...reply, create: (done) => reply.create((bytes) => done(this.#countSent(bytes))) };
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       if (error instanceof WrongKeyError) counters.undecryptable++;
@@ -97,7 +97,7 @@ export class StreamServer {
    * Passes a request to the handler for its type.
    * @throws {WireError} when the message is malformed or is not a request.
    */
-  #dispatch(from: Address, message: Uint8Array, stream: ExchangeStream): Uint8Array | null {
+  #dispatch(from: Address, message: Uint8Array, stream: ExchangeStream): Uint8Array | LateReply | null {
     switch (message[0]) {
       case MessageType.ping:
         return this.#onPing(from, message, stream);
@@ -108,6 +108,11 @@ export class StreamServer {
       default:
         throw new WireError(`Received invalid msgType (${message[0]})`);
     }
+  }
+
+  #countSent(reply: Uint8Array | null): Uint8Array | null {
+    if (reply !== null) this.#engine.metrics.counter("memberlist.tcp.sent", reply.length);
+    return reply;
   }
 
   #onUser(message: Uint8Array): Uint8Array | null {

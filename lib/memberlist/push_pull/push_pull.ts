@@ -11,9 +11,8 @@
  */
 import { Address } from "../../base/address.ts";
 import { SizeLimitError, StateError, TransportError, WireError } from "../../base/errors.ts";
-import { LogLevel } from "../../base/ports.ts";
+import { type LateReply, LogLevel } from "../../base/ports.ts";
 import { SlicedWork, type Steps } from "../../base/sliced_work.ts";
-import { TimeShare } from "../../base/time_share.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { Parts } from "../membership/parts.ts";
 import type { MemberlistEngine } from "../engine.ts";
@@ -23,8 +22,8 @@ import { decodeErr, MessageType } from "../messages/messages.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import { PushPullMessage } from "../messages/push_pull_messages.ts";
 import { ExchangeSlot } from "./exchange_slot.ts";
+import { OutgoingStates } from "./outgoing_states.ts";
 import type { Partner } from "./partner.ts";
-import { encodeState, type StateKind } from "./state_encoder.ts";
 import type { StreamFrames } from "../network/stream_frames.ts";
 import { findIncompatibility } from "../membership/version_check.ts";
 
@@ -33,15 +32,6 @@ import { findIncompatibility } from "../membership/version_check.ts";
  * not merged. A later push/pull will deliver the missing data.
  */
 const MERGING_BYTES_MAX = 64 * 1024 * 1024;
-
-/**
- * The maximum fraction of event loop time spent encoding large push/pull replies. Once this budget is used up, requests
- * are answered with a cached reply, which may be stale.
- */
-const REPLY_TIME_SHARE = 0.1;
-const REPLY_BURST_MS = 5;
-/** Replies up to this size (about 900 members) are not cached, because encoding them takes only a millisecond. */
-const SMALL_REPLY_BYTES = 64 * 1024;
 
 /**
  * A peer that knows this many nodes or fewer is assumed to have just started. Replies normally omit live peers while
@@ -71,6 +61,7 @@ export class PushPull {
   readonly #engine: MemberlistEngine;
   readonly #membership: Membership;
   readonly #frames: StreamFrames;
+  readonly #outgoing: OutgoingStates;
   readonly #merges: SlicedWork;
   readonly #timer = new Timer(() => this.#onTimer());
   #isRunning = false;
@@ -78,12 +69,6 @@ export class PushPull {
   #isExchanging = false;
   /** True if the periodic push/pull was postponed due to overload. It is never postponed twice in a row. */
   #isPostponed = false;
-  /**
-   * A cache of large replies, used when encoding is taking too much time. There is one entry for each kind of reply
-   * (see {@linkcode StateKind}). Each entry also records which encryption key was used.
-   */
-  readonly #lastReplies = new Map<string, { bytes: Uint8Array; key: Uint8Array | undefined }>();
-  readonly #replyTime: TimeShare;
   /** The total size in bytes of the requests that are being merged. */
   #mergingBytes = 0;
 
@@ -96,7 +81,7 @@ export class PushPull {
     this.review = review;
     this.slot = new ExchangeSlot(engine);
     this.#merges = new SlicedWork(engine.clock);
-    this.#replyTime = new TimeShare(engine.clock, REPLY_TIME_SHARE, REPLY_BURST_MS);
+    this.#outgoing = new OutgoingStates(engine, frames, this.slot);
   }
 
   start(): void {
@@ -108,6 +93,7 @@ export class PushPull {
     this.#isRunning = false;
     this.#engine.clock.disarm(this.#timer);
     this.#merges.stop();
+    this.#outgoing.stop();
   }
 
   /** Picks a random live node. Prefers nodes that have answered a ping, because unverified entries could be forged. */
@@ -122,8 +108,7 @@ export class PushPull {
     this.#isPostponed = !this.#isPostponed && this.#engine.lag.slackMs > 0;
     if (this.#isPostponed) return this.#arm(POSTPONED_INTERVALS);
     this.#arm(1);
-    // Free the cached replies, which can take up megabytes.
-    this.#lastReplies.clear();
+    this.#outgoing.clearCache();
     const node = this.#isExchanging ? undefined : this.randomPartner();
     if (node === undefined) return;
     this.#isExchanging = true;
@@ -144,8 +129,8 @@ export class PushPull {
    * the same network path as the push/pull. If a different agent is at the address, the push/pull fails with a "closed"
    * TransportError.
    *
-   * @param done called at most once, after the merge or on failure. Called synchronously if the request cannot be sent.
-   *   Never called if the transport closes, or if memberlist stops during the ping or merge.
+   * @param done called at most once, after the merge or on failure. May be called synchronously if the request cannot
+   *   be sent. Never called if the transport closes, or if memberlist stops during the ping, encoding or merge.
    */
   exchange(partner: Partner, join: boolean, done: (error?: Error) => void): void {
     const cause = join ? "join" : "repair";
@@ -167,21 +152,23 @@ export class PushPull {
     done: (error?: Error) => void,
   ): void {
     const join = cause === "join";
-    const { clock, counters, delegate, logger, metrics, transport, options } = this.#engine;
-    if (!this.#isRunning) {
-      done(new StateError("memberlist is not running"));
-      return;
-    }
-    let request: Uint8Array;
-    try {
-      const isBrief = cause === "periodic" && delegate.states.mayBeBrief === true;
-      const isSure = !this.review.isOutdated;
-      request = this.#frames.encode(this.#localState({ join, isBrief, isSure, to: address }), "request");
-    } catch (error) {
-      if (!(error instanceof SizeLimitError)) throw error;
-      done(error);
-      return;
-    }
+    if (!this.#isRunning) return done(new StateError("memberlist is not running"));
+    const isBrief = cause === "periodic" && this.#engine.delegate.states.mayBeBrief === true;
+    this.#outgoing.request({ join, isBrief, isSure: !this.review.isOutdated, to: address }, (request) => {
+      if (request instanceof SizeLimitError) done(request);
+      else this.#send(address, name, join, request, done);
+    });
+  }
+
+  /** Sends an encoded request, and merges the reply. */
+  #send(
+    address: Address,
+    name: string,
+    join: boolean,
+    request: Uint8Array,
+    done: (error?: Error) => void,
+  ): void {
+    const { clock, counters, logger, metrics, transport, options } = this.#engine;
     const startMs = clock.nowMs();
     const use = this.slot.occupy();
     const onEnd = (error?: Error) => {
@@ -224,17 +211,12 @@ export class PushPull {
    * @returns the reply, or null when the reply would be too large.
    * @throws {WireError} when the message is malformed, in which case nothing is merged.
    */
-  serve(from: Address, message: Uint8Array): Uint8Array | null {
-    const { counters, local, logger, metrics } = this.#engine;
+  serve(from: Address, message: Uint8Array): Uint8Array | LateReply | null {
+    const { counters, local, metrics } = this.#engine;
     metrics.sample("memberlist.size.remote", message.length);
     const remote = new PushPullMessage(message);
-    let reply: Uint8Array | null = null;
-    try {
-      reply = this.#encodeReply(remote);
-    } catch (error) {
-      if (!(error instanceof SizeLimitError)) throw error;
-      logger.log(LogLevel.error, `memberlist: Failed to push local state: ${error.message}`);
-    }
+    const isSure = remote.nodeCount <= STARTING_NODES_MAX || !this.review.isOutdated;
+    const reply = this.#outgoing.reply({ join: remote.join, isBrief: remote.isBrief, isSure });
     const fault = findIncompatibility(remote, local) ?? this.#findOverload(message.length);
     if (fault !== undefined) {
       counters.pushPullsFailed++;
@@ -263,36 +245,6 @@ export class PushPull {
     const fault = findIncompatibility(remote, this.#engine.local);
     if (fault !== undefined) throw new WireError(fault);
     return remote;
-  }
-
-  /**
-   * Encodes a push/pull reply. May reuse a cached reply if encoding has been taking too much time.
-   * @returns the encoded reply, which the caller must not modify.
-   * @throws {SizeLimitError} when the reply is too large.
-   */
-  #encodeReply({ join, isBrief, nodeCount }: PushPullMessage): Uint8Array {
-    const isSure = nodeCount <= STARTING_NODES_MAX || !this.review.isOutdated;
-    const kind = `${join} ${isBrief} ${isSure}`;
-    const { sealingKey: key } = this.#frames;
-    const last = this.#lastReplies.get(kind);
-    if (last !== undefined && last.key === key && this.#replyTime.waitMs > 0) return last.bytes;
-    const bytes = this.#replyTime.spend(() =>
-      this.#frames.encode(this.#localState({ join, isBrief, isSure }), "reply")
-    );
-    if (bytes.length > SMALL_REPLY_BYTES) this.#lastReplies.set(kind, { bytes, key });
-    else this.#lastReplies.delete(kind);
-    return bytes;
-  }
-
-  /** Encodes the local node table and Serf's data, and updates the related metrics. See {@linkcode encodeState}. */
-  #localState(kind: StateKind): Uint8Array {
-    const { metrics, table } = this.#engine;
-    const message = encodeState(this.#engine, kind);
-    metrics.gauge("memberlist.size.local", message.length);
-    for (const [name, status] of Object.entries(NodeStatus)) {
-      metrics.gauge(`memberlist.node.instances.${name}`, table.countOf(status));
-    }
-    return message;
   }
 
   /** @returns why a request of this size cannot be merged right now, or undefined if it can. */

@@ -1,13 +1,23 @@
 /** Encodes the local node table and Serf's data for a push/pull. See protocol.md B. */
 import type { Address } from "../../base/address.ts";
+import type { Steps } from "../../base/sliced_work.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { encodePushPullHeader, encodePushPullNode } from "../messages/push_pull_messages.ts";
 import { versionBytes } from "../messages/state_messages.ts";
 
-// Only one message is encoded at a time, so these objects can be shared even if the process runs several members.
-const writer = new MsgpackWriter(1024);
+/** The typical size of a node entry, in bytes. */
+const NODE_BYTES = 100;
+/**
+ * Node tables up to this size (about 10,000 nodes with few tags) are encoded without a pause, so that an overloaded
+ * member does not postpone ordinary joins.
+ */
+const UNSLICED_BYTES_MAX = 1024 * 1024;
+/** The number of nodes to encode before yielding, which is about 0.3 ms of work. */
+const NODES_PER_STEP = 128;
+
+// Only one node is encoded at a time, so this array can be shared even if the process runs several members.
 const vsnBytes = new Uint8Array(6);
 
 export interface StateKind {
@@ -26,25 +36,34 @@ export interface StateKind {
 }
 
 /**
- * Encodes a push/pull message with Serf's data and all nodes, including dead nodes and nodes that left.
- * @returns the message. The next call overwrites it.
+ * Encodes a push/pull message with Serf's data and all nodes, including dead nodes and nodes that left, and updates the
+ * related metrics. The first step decides the content, so the message does not include later changes to other members.
+ *
+ * A small table takes only one step. After a large table, there is a final yield, because compression takes long too.
+ * @returns the message, in a new array.
  */
-export function encodeState(
-  { table, local, delegate }: MemberlistEngine,
+export function* encodeState(
+  { table, local, delegate, metrics }: MemberlistEngine,
   { join, isBrief, isSure, to }: StateKind,
-): Uint8Array {
-  const userState = delegate.states.encode(isBrief);
+): Steps<Uint8Array> {
+  // Copy Serf's data, because the next push/pull overwrites it.
+  const userState = delegate.states.encode(isBrief).slice();
   const mustRefute = (node: NodeState) => node.status === NodeStatus.suspect && to?.equals(node.address);
   const nodes = table.nodes.filter((node) => isSure || node === local || isGone(node) || mustRefute(node));
-  encodePushPullHeader(writer.reset(), {
-    join,
-    isBrief,
-    nodes: nodes.length,
-    userStateLen: userState.length,
-  });
-  for (const { name, ip: addr, port, meta, incarnation, status: state, versions } of nodes) {
+  const expectedBytes = NODE_BYTES * nodes.length;
+  const writer = new MsgpackWriter(expectedBytes + userState.length);
+  const isLarge = () => Math.max(expectedBytes, writer.length) > UNSLICED_BYTES_MAX;
+  encodePushPullHeader(writer, { join, isBrief, nodes: nodes.length, userStateLen: userState.length });
+  for (let i = 0; i < nodes.length; i++) {
+    if (i % NODES_PER_STEP === 0 && isLarge()) yield;
+    const { name, ip: addr, port, meta, incarnation, status: state, versions } = nodes[i]!;
     const vsn = versionBytes(versions, vsnBytes);
     encodePushPullNode(writer, { name, addr, port, meta, incarnation, state, vsn });
   }
-  return writer.raw(userState).view();
+  if (isLarge()) yield;
+  metrics.gauge("memberlist.size.local", writer.raw(userState).length);
+  for (const [name, status] of Object.entries(NodeStatus)) {
+    metrics.gauge(`memberlist.node.instances.${name}`, table.countOf(status));
+  }
+  return writer.view();
 }

@@ -118,7 +118,8 @@ export class ExchangeServer {
  * ```
  * - Evicted: closed to make room for another stream.
  * - Lingering: waits until the peer closes the connection.
- * - After a late reply, the stream waits for the peer's receipt (flow_control.ts), and then reads the next request.
+ * - After a late reply without `endsStream`, the stream waits for the peer's receipt (flow_control.ts), and then reads
+ *   the next request.
  * - Idle: stays open after the reply. An idle stream does not count in the {@linkcode StreamBudget}.
  *
  * Each state except "idle" has a deadline, at which the connection is closed.
@@ -235,7 +236,7 @@ class InboundStream {
     }
     if (this.#late === undefined) clock.arm(this.#deadline, timeoutMs);
     try {
-      if (this.#late !== undefined) return await this.#sendLateReply(reply);
+      if (this.#late !== undefined && !this.#late.endsStream) return await this.#sendLateReply(reply);
       await this.#write.wait(writeAll(this.#conn, reply, this.#share));
       if (this.#keepable.isKeptOpen) await this.#watch(hasMore);
       else await this.#linger();

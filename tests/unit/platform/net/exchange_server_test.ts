@@ -127,6 +127,30 @@ Deno.test("ExchangeServer: a reply reaches a peer that sent more than its reques
   }
 });
 
+Deno.test("ExchangeServer closes the connection after a late reply with endsStream, without a receipt", async () => {
+  const world = new World("127.0.0.1");
+  const conn = await world.dial();
+  try {
+    let send;
+    let ends = 0;
+    world.sink.answer = () => ({
+      timeoutMs: 2000,
+      endsStream: true,
+      create: (done) => send = done,
+      onEnd: () => ends++,
+    });
+    await conn.write(message(1));
+    await until(() => send !== undefined, "the request");
+    send(message(3));
+    deepEqual(await readToEnd(conn), { count: 3000, reset: false });
+    conn.close();
+    await until(() => ends === 1, "the end of the stream");
+  } finally {
+    closeAll(conn);
+    await world.close();
+  }
+});
+
 Deno.test("ExchangeServer writes a reply of many megabytes completely to a slow reader", async () => {
   const world = new World("127.0.0.1", 5000);
   const conn = await world.dial();
