@@ -7,18 +7,25 @@ import { testReleased } from "./released.ts";
 
 const COMPLAINT = /^.*(?:Missed|Dropped|skipped|damaged|[Ee]rror decoding|unknown type).*$/gm;
 
-/** Sends events through `sender` for as long as `work` takes, each after the one before has run there. */
-async function whileFlowing(sender: ServiceHost, sent: string[], work: Promise<void>): Promise<void> {
+const EVENTS_WHILE_DOWN = 3;
+
+/**
+ * Stops the agent of `host` while `sender` sends events, and then sends some more. Each event is sent after the previous
+ * one has run on `sender`.
+ */
+async function stopWhileFlowing(host: ServiceHost, sender: ServiceHost, sent: string[]): Promise<void> {
   const tap = await EventTap.open(sender.agent.rpc, "user");
-  let isOver = false;
-  const ended = work.finally(() => isOver = true);
-  while (!isOver) {
+  const send = async () => {
     const payload = `v${sent.push(`v${sent.length + 1}`)}`;
     await tap.send([{ name: "deploy", payload, coalesce: false }]);
     await sender.reaches(payload);
-  }
+  };
+  let isOver = false;
+  const stopping = host.agent.signal("SIGTERM").finally(() => isOver = true);
+  while (!isOver) await send();
+  await stopping;
+  for (let i = 0; i < EVENTS_WHILE_DOWN; i++) await send();
   tap.close();
-  await ended;
 }
 
 testReleased(
@@ -27,18 +34,23 @@ testReleased(
     withServiceHosts("127.0.173", async (add) => {
       const hosts = ["a", "b", "c"].map(add);
       const sent: string[] = [];
-      for (const host of hosts) await host.boot(theirs);
+      for (const host of hosts) {
+        // Make the agent wait for its handlers before it exits, as it does under systemd. Otherwise, a slow run could
+        // finish after the runs of the next agent.
+        host.env["container"] = "test";
+        await host.boot(theirs);
+      }
       for (const binary of [ours, theirs, ours]) {
         for (const [index, host] of hosts.entries()) {
-          const { agent } = host;
-          await whileFlowing(
-            hosts.at(index - 1)!,
-            sent,
-            agent.signal("SIGTERM").then(() => host.boot(binary)),
-          );
+          await stopWhileFlowing(host, hosts.at(index - 1)!, sent);
+          deepEqual(host.agent.output.match(COMPLAINT), null);
+          // Send nothing until the host has caught up. A newer event would wait only 5 s for the missing ones, and on a
+          // busy machine, the agent can take longer than that to rejoin and fetch them.
+          await host.boot(binary);
           // Members hold events for others in memory only.
-          for (const each of hosts) equal(await each.reaches(sent.at(-1)!), sent.join(" "), each.name);
-          deepEqual(agent.output.match(COMPLAINT), null);
+          for (const each of hosts) {
+            equal(await each.reaches(sent.at(-1)!), sent.join(" "), `${each.name}:\n${each.agent.output}`);
+          }
         }
       }
     }),

@@ -15,6 +15,8 @@ type Start = (spec: AgentSpec) => Promise<RunningAgent>;
 export class ServiceHost {
   /** The agent that was started last. */
   agent!: RunningAgent;
+  /** The environment variables of the agents that are started from now on. */
+  readonly env: Record<string, string> = { PATH: "/usr/bin:/bin" };
   readonly #start: Start;
 
   constructor(readonly name: string, readonly address: string, readonly directory: string, start: Start) {
@@ -37,7 +39,7 @@ export class ServiceHost {
     await Deno.mkdir(directory, { recursive: true });
     await Deno.writeTextFile(`${directory}/serf.json`, JSON.stringify(config));
     const args = [`-config-file=${directory}/serf.json`];
-    this.agent = await this.#start({ binary, name, host, args, env: { PATH: "/usr/bin:/bin" } });
+    this.agent = await this.#start({ binary, name, host, args, env: { ...this.env } });
     if (host !== seed && config.retry_join.length > 0) {
       await eventually(`${name} has joined`, PATIENCE_MS, () => this.agent.output.includes("Join completed"));
     }
