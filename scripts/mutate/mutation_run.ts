@@ -1,9 +1,12 @@
 /** Runs the tests once to measure their coverage, and then against each mutant. */
-import { Coverage, filesImporting } from "./coverage.ts";
+import { Coverage } from "./coverage.ts";
+import { importerSearch } from "./importers.ts";
 import { instrument } from "./instrument.ts";
 import type { Targets } from "./targets.ts";
 import { TestProcess } from "./test_process.ts";
 import { judge, type Verdict } from "./trial.ts";
+
+const FILES_PER_PROGRESS_LINE = 25;
 
 export interface MutationOptions {
   /** The project's directory. All other paths are relative to it. */
@@ -29,7 +32,8 @@ export async function testMutants(
 ): Promise<void> {
   const { mutants, importMap } = await instrument(root, targets, directory);
   const mutantsByFile = Map.groupBy(mutants, ({ file }) => file);
-  const files = filesImporting(root, testFiles, mutantsByFile.keys());
+  const testsImporting = importerSearch(root, testFiles);
+  const files = testsImporting(mutantsByFile.keys());
   const settings = { root, importMap, directory, signal };
   const runners = Array.from({ length: jobs }, () => new TestProcess(settings));
   const coverage = new Coverage();
@@ -38,13 +42,17 @@ export async function testMutants(
       `Running ${files.length} test files, to find the tests that reach each of ${mutants.length} mutants`,
     );
     await shareOut(files, runners, async (file, runner) => {
+      const index = files.indexOf(file);
+      if (index > 0 && index % FILES_PER_PROGRESS_LINE === 0) {
+        onProgress(`${index} of ${files.length} test files`);
+      }
       for (const title of await coverage.measure(runner, file)) {
         onProgress(`Leaving out a test that fails without a mutant: ${file}: ${title}`);
       }
     });
     for (const [file, inFile] of mutantsByFile) {
       onProgress(`Testing ${inFile.length} mutants of ${file}`);
-      const ranked = coverage.rank(inFile);
+      const ranked = coverage.rank(inFile, testsImporting([file]));
       await shareOut(inFile, runners, async (mutant, runner) => {
         const trial = { mutant, ranked, runsAtLoad: coverage.runsAtLoad(mutant), cpuMsMax: cpuMsPerMutant };
         onVerdict(await judge(trial, runner, settings));

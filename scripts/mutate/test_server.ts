@@ -3,6 +3,7 @@
  * takes far longer than most tests. So this module replaces `Deno.test`, and calls the tests itself.
  */
 import process from "node:process";
+import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import {
   type Hits,
@@ -68,6 +69,8 @@ async function run({ file, index, mutant, hitsMax = Infinity }: RunRequest): Pro
   } catch {
     hasPassed = false;
   }
+  // An unhandled rejection fails a test too. Deno reports it in the next turn of the event loop, and ends the process.
+  await setImmediate();
   return {
     hasPassed,
     cpuMs: cpuMs() - startMs,

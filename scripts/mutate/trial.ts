@@ -21,7 +21,7 @@ export interface Trial {
 }
 
 /** A new process has to load each test file again, so it runs the tests of only this many files. */
-const FRESH_FILES_MAX = 8;
+const FRESH_FILES_MAX = 20;
 /** A test hangs if it takes this many times as long as without the mutant, plus the allowance. */
 const SLOWDOWN_MAX = 10;
 const ALLOWANCE_MS = 20_000;
