@@ -106,7 +106,7 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
   advertise:
     "The default is the `bind` address. If that address is `0.0.0.0`, the agent chooses one of this host's " +
     "private addresses. It prefers an address on the interface with the default route. If the host later " +
-    "loses the chosen address, the agent chooses another.",
+    "loses the chosen address, the agent chooses another, and moves back when the other members' subnet returns.",
   allowedNetworks:
     "The list must include every network from which members send traffic. If you remove a network from the " +
     "list and reload, any running members on that network are reported as failed. They come back once you " +

@@ -90,11 +90,26 @@ Deno.test("An agent that restarted without its LAN returns to the subnet of the 
 Deno.test("A library member that started without its LAN moves to the subnet of its join addresses", async () => {
   const site = new Site();
   const host = new Host(site, LAN);
-  plug(host, WWAN0);
-  const { member } = await site.member("own", LAN, { join: [PEER] }, host);
+  // The library guesses the default route from the order of the interfaces, and skips those that cannot be a LAN.
+  const others = [
+    at("lo", "127.0.0.1"),
+    at("docker0", "172.17.0.1"),
+    at("ppp0", "11.0.0.3"),
+    at("tun0", "fd00::3", 64),
+  ];
+  plug(host, ...others, WWAN0);
+  const { member } = await site.member("own", LAN, { join: ["name.example", PEER] }, host);
   equal(member.host, MODEM);
-  plug(host, ETH0, WWAN0);
+  plug(host, ...others, ETH0, { ...WWAN0, prefixLength: 16 });
   await site.run(6);
+  equal(member.host, LAN);
+});
+
+Deno.test("A library member that loses its address stays on its interface", async () => {
+  const site = new Site();
+  const { member, host } = await site.member("own", LAN);
+  plug(host, WWAN0);
+  await site.run(20);
   equal(member.host, LAN);
 });
 
@@ -117,7 +132,7 @@ for (
     const { site, host, advertised } = await pair([ETH0], peerIp);
     plug(host, ...addresses);
     await site.run(20);
-    equal(advertised(), LAN);
+    deepEqual([advertised(), host.output.match(/.*advertising.*/g)], [LAN, null]);
   });
 }
 
@@ -126,5 +141,15 @@ Deno.test("An agent without peers keeps its address if a dock in the same subnet
   const { host, advertised } = await start(site, "own", LAN, [ETH0]);
   plug(host, at("eth1", "10.1.0.4"), ETH0);
   await site.run(20);
-  equal(advertised(), LAN);
+  deepEqual([advertised(), host.output.match(/.*advertising.*/g)], [LAN, null]);
+});
+
+Deno.test("An agent waits for a lost address to return, even if another subnet has its peer", async () => {
+  const vpn = at("wg0", "10.2.0.3");
+  const { site, host, advertised } = await pair([ETH0, vpn], ROUTED);
+  plug(host, vpn);
+  await site.run(9);
+  plug(host, ETH0, vpn);
+  await site.run(20);
+  deepEqual([advertised(), host.output.match(/.*advertising.*/g)], [LAN, null]);
 });
