@@ -17,6 +17,7 @@ testServices(
     await test.step("handlers have a home after an upgrade", () => hasHome(host!));
     await test.step("an upgrade validates as the unit's user", () => validatesAsUser(host!));
     await test.step("init refuses the port of another program", () => refusesTakenPort(host!));
+    await test.step("init takes no port for a Unix rpc_addr", () => ignoresUnixSocket(host!));
     await test.step("a purge deletes only the agent's files", () => purges(host!));
     await test.step("a purge keeps the user and the groups", async () => {
       await host!.run("getent passwd _serf && getent group _serf && getent group serf");
@@ -66,9 +67,16 @@ async function refusesTakenPort(host: BootedDebian): Promise<void> {
   match(await host.run("serf init -port=8000 && systemctl start serf && serf members"), /:8000 +alive/);
 }
 
+async function ignoresUnixSocket(host: BootedDebian): Promise<void> {
+  const output = await host.run(`set -e; systemctl stop swarm; mkdir /etc/serf@unix
+    echo '{"rpc_addr": "unix:/run/serf@unix/rpc.sock"}' >/etc/serf@unix/rpc.json
+    serf init -cluster=unix; serf init -cluster=next -port=7946; rm -rf /etc/serf@* /var/lib/serf@*`);
+  match(output, /^Wrote \/etc\/serf@next/m);
+}
+
 async function purges(host: BootedDebian): Promise<void> {
   const handler = '{"events": ["user:deploy"], "command": "true", "retained": true, "files": true}';
-  await host.run(`set -e; systemctl stop swarm; serf init -cluster=cache
+  await host.run(`set -e; serf init -cluster=cache
     echo '{"event_handlers": [${handler}]}' >/etc/serf@cache/deploy.json
     cp -a /var/lib/serf@cache /srv/disk; mount --bind /srv/disk /var/lib/serf@cache
     systemctl start serf@cache

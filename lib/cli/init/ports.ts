@@ -7,7 +7,7 @@ import type { ConfigLayer, ConfigValues } from "../../agent/config/config_layer.
 import { withPort } from "../../agent/invitation.ts";
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
-import { splitJoinAddress } from "../../base/host_port.ts";
+import { splitJoinAddress, unixPath } from "../../base/host_port.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { crc32 } from "../../wire/crc32.ts";
 import { CommandFailure } from "../command.ts";
@@ -101,9 +101,9 @@ function reservedPorts(own: string, platform: Platform): Map<number, string> {
     const layer = attempt(() => readConfigPaths([configDirectory(cluster)], platform.files, () => {})) ?? {};
     // If the default `serf` service has no configuration, it is not in use.
     if (Object.keys(layer).length === 0) return [];
-    return [layer.bind ?? "", ...layer.rpcAddr ? [layer.rpcAddr] : []].map((address) =>
-      [portOf(address), cluster] as const
-    );
+    const { bind = "", rpcAddr } = layer;
+    const addresses = rpcAddr && unixPath(rpcAddr) === undefined ? [bind, rpcAddr] : [bind];
+    return addresses.map((address) => [portOf(address), cluster] as const);
   }));
 }
 

@@ -140,6 +140,18 @@ Deno.test("init fails if a program other than the service's agent has the gossip
   match(await host.init(), /^Wrote/);
 });
 
+Deno.test("init reserves the gossip port of another cluster, and its RPC port unless that is a Unix socket", async () => {
+  const hostWith = (config) => new Host(PRIVATE, { "/etc/serf@a/cluster.json": JSON.stringify(config) });
+  const bind = "0.0.0.0:8000";
+  const taken = /^Port \d+ is already in use by the cluster 'a'/;
+  for (const rpc_addr of ["unix:/run/serf@a/rpc.sock", "unix:///run/a.sock", undefined]) {
+    await hostWith({ bind, rpc_addr }).refuses(["-port=8000"], taken);
+    await hostWith({ rpc_addr, node_name: "a" }).refuses([], taken);
+    match(await hostWith({ bind, rpc_addr }).init(), /^Wrote/);
+  }
+  await hostWith({ bind, rpc_addr: "127.0.0.1:8001" }).refuses(["-port=8001"], taken);
+});
+
 Deno.test("the secret carries a port other than 7946 to the next host", async () => {
   const first = new Host(PRIVATE);
   const secret = await first.init("-port=8000", "-access=group");
