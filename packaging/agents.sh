@@ -158,12 +158,30 @@ as_user_of() {
   printf ' --'
 }
 
+# UNIT. Prints a script that validates the unit's flags and config files, as its user and in its working directory. Only
+# root may be able to read the environment files, so the script passes them on, with the unit, through a pipe.
+# The unit's settings stay data: they never become part of the script. systemd-run would expand ${NAME} and $$ in it.
+validation_of() {
+  cat <<END
+show() { systemctl show --property="\$1" --value '$1'; }
+directory=\$(show WorkingDirectory | sed 's/^!//')
+[ "\$directory" != '~' ] || directory=\$(getent passwd "\$(show User | grep . || echo root)" | cut -d : -f 6)
+cd / && cd "./\$directory" 2>/dev/null
+{
+  systemctl show '$1'; printf '\\0'; systemctl cat '$1'; printf '\\0'; systemctl show-environment; printf '\\0'
+  show EnvironmentFiles | sed 's/ (ignore_errors=[a-z]*)//' | while read -r pattern; do
+    (IFS=; for file in \$pattern; do cat "\$file"; echo; done)
+  done
+} 2>/dev/null | $(as_user_of "$1") $serf validate -stdin-unit -config-dir='/etc/${1%.service}/'
+END
+}
+
 # UNIT. The agent does not leave the cluster at a restart (RestartKillSignal).
 restart_agent() {
   check_unit restart "$1" || return 0
-  validate="$(as_user_of "$1") $serf validate -config-dir=/etc/${1%.service}/"
+  validate=$(validation_of "$1")
   # 159 is SIGSYS: a handler passes the old agent's system call filter on. The delayed restart validates without it.
-  if ! { faults=$(cd / && $validate) || { [ $? = 159 ] && find_handler; }; }; then
+  if ! { faults=$(sh -c "$validate") || { [ $? = 159 ] && find_handler; }; }; then
     user=$(property_of "$1" User)
     echo "${1%.service}: The agent was not restarted, because it could not start as ${user:-root} with its configuration:" >&2
     echo "$faults" >&2

@@ -286,7 +286,7 @@ _serf() {
       status) _serf_words "${dash}format ${dash}watch ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       tags) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth ${dash}set ${dash}delete" "$current" ;;
       ui) _serf_words "${dash}http-addr ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      validate) _serf_words "${dash}config-file ${dash}config-dir ${dash}cluster ${dash}rollback" "$current" ;;
+      validate) _serf_words "${dash}config-file ${dash}config-dir ${dash}cluster ${dash}rollback ${dash}stdin-unit" "$current" ;;
     esac
   fi
 }

@@ -277,4 +277,5 @@ complete -c serf -n '__fish_seen_subcommand_from validate' -o config-file -r -F 
 complete -c serf -n '__fish_seen_subcommand_from validate' -o config-dir -x -a '(__fish_complete_directories)' -d 'A directory of JSON config files. Its *.json and *.serf files are read in alphabetical order. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from validate' -o cluster -x -a '(__serf_clusters)' -d 'Check the config files that this cluster\'s systemd service uses.'
 complete -c serf -n '__fish_seen_subcommand_from validate' -o rollback -d 'Also warn about options that HashiCorp\'s agent doesn\'t support. Use this flag before you switch back to that agent.'
+complete -c serf -n '__fish_seen_subcommand_from validate' -o stdin-unit -d 'Only for the installers. Read a description of a systemd unit from standard input, and check the unit\'s flags and config files. If they cannot be determined, check the given files instead.'
 complete -c serf -n __fish_use_subcommand -a version -d 'Prints the Serf version'

@@ -14,12 +14,21 @@ import { downloadPackage, downloadWithDependencies } from "./downloads.ts";
 const TARGET = "x86_64-unknown-linux-gnu";
 const UNITS = "/etc/systemd/system";
 const DPKG = "dpkg -i /shared/ours.deb";
+const RPM = "rpm --upgrade --replacepkgs /shared/ours.rpm";
+const COPY_THEIRS = "install /shared/hashicorp-serf /usr/bin/serf";
+const INSTALL_THEIRS = "dpkg -i /shared/debians.deb";
 const SCRIPT = "sh /shared/install.sh --replace";
 const FILTER = "SystemCallFilter=@system-service";
 const NO_JIT = "MemoryDenyWriteExecute=yes";
 const HANDLER = { event_handlers: ["query:ping=echo pong"] };
 const CHECK = { checks: [{ name: "shell", tags: { checked: "yes" }, command: "true" }] };
 const OWN_UNIT = "[Service]\nExecStart=/usr/bin/serf agent -config-dir=/etc/serf\nRestart=always";
+const KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";
+/** HashiCorp's agent accepts this value. */
+const REJECTED = { tombstone_timeout: "-1s" };
+const OWN_FILE = "/etc/serf/serf.conf";
+const WITH_OWN_FILE = `ExecStart=\nExecStart=/usr/bin/serf agent -config-file=${OWN_FILE}`;
+const IS_OURS = "serf info | grep 'version = deno'";
 
 testServices(
   "an upgrade keeps an agent running, or says why it cannot",
@@ -35,7 +44,14 @@ testServices(
       "deb: a restart that fails": () => reportsFailedRestart(host),
       "deb: a restart that the administrator has ruled out": () => reportsNoSkippedRestart(host),
       "deb: a first installation": () => namesSettingAtFirstStart(host),
-      "rpm: a custom unit": () => withOwnUnit(host, "rpm --upgrade --replacepkgs /shared/ours.rpm"),
+      "deb: a unit with its own config file": () => validatesOwnFile(host, DPKG),
+      "deb: a unit with variables, spaces and relative paths": () => expandsCommand(host),
+      "deb: a handler upgrades a unit with its own config file": () => validatesAfterHandler(host),
+      "deb: a drop-in that changes a named cluster's command": () => validatesDropIn(host),
+      "deb: a wrapper script": () => cannotTell(host),
+      "rpm: a unit with its own config file": () => validatesOwnFile(host, RPM),
+      "install.sh: a unit with its own config file": () => validatesOwnFile(host, SCRIPT),
+      "rpm: a custom unit": () => withOwnUnit(host, RPM),
       "install.sh: a custom unit": () => withOwnUnit(host, SCRIPT),
       "install.sh: with flags for `serf init`": () => keepsOldAgentAtSetUp(host),
     };
@@ -77,17 +93,15 @@ async function reset(host: BootedDebian): Promise<void> {
 async function startTheirs(
   host: BootedDebian,
   settings: string,
-  command = "dpkg -i /shared/debians.deb",
+  command = INSTALL_THEIRS,
 ): Promise<void> {
   await reset(host);
   await host.run(`set -e; ${restrict(settings)}; ${command}`);
   await host.untilSucceeds("serf info | grep 'version = go'");
 }
 
-function startWithOwnUnit(host: BootedDebian, settings: string): Promise<void> {
-  const command = `install /shared/hashicorp-serf /usr/bin/serf; echo ${
-    quoted(OWN_UNIT)
-  } >${UNITS}/serf.service
+function startWithOwnUnit(host: BootedDebian, settings: string, install = COPY_THEIRS): Promise<void> {
+  const command = `echo ${quoted(OWN_UNIT)} >${UNITS}/serf.service; ${install}
     systemctl daemon-reload; systemctl start serf`;
   return startTheirs(host, settings, command);
 }
@@ -102,17 +116,28 @@ async function works(host: BootedDebian, unit = "serf", flag = ""): Promise<void
 
 async function upgradesQuietly(host: BootedDebian, command: string): Promise<void> {
   const output = await host.run(command);
-  ok(!output.includes("The agent"), output);
+  ok(!/The agent|Cannot tell/.test(output), output);
 }
 
 /** The command names the setting once, and the agent keeps running. */
 async function isRefused(host: BootedDebian, command: string, setting: string, unit = "serf"): Promise<void> {
+  await isRefusedWith(host, command, ` +${setting}`, unit);
+}
+
+/** @param reason matches the start of the line after the refusal. @returns the command's output. */
+async function isRefusedWith(
+  host: BootedDebian,
+  command: string,
+  reason: string,
+  unit = "serf",
+): Promise<string> {
   const state = `systemctl show -p InvocationID,ActiveState ${unit}`;
   const before = await host.run(state);
   const output = await host.run(command);
-  match(output, new RegExp(`^${unit}: The agent was not restarted, .*\n +${setting}`, "m"));
+  match(output, new RegExp(`^${unit}: The agent was not restarted, .*\n${reason}`, "m"));
   equal(output.match(/The agent was not/g)!.length, 1, output);
   equal(await host.run(state), before);
+  return output;
 }
 
 async function runsUnderFilter(host: BootedDebian): Promise<void> {
@@ -209,4 +234,78 @@ async function keepsOldAgentAtSetUp(host: BootedDebian): Promise<void> {
   equal(code, 1);
   await host.run("serf info | grep 'version = go'");
   match(await host.run(`${restrict("")}; ${SCRIPT} -access=open; serf info`), /encrypted = true/);
+}
+
+async function validatesOwnFile(host: BootedDebian, command: string): Promise<void> {
+  const install = command === DPKG ? INSTALL_THEIRS : COPY_THEIRS;
+  await startWithOwnUnit(host, WITH_OWN_FILE, `${configure(OWN_FILE, REJECTED)}; ${install}`);
+  await isRefusedWith(host, command, `${OWN_FILE}:1: tombstone_timeout`);
+
+  // This keyring is not a config file.
+  const keyring_file = "/etc/serf/keyring.json";
+  const files = `${configure(keyring_file, [KEY])}; ${configure(OWN_FILE, { keyring_file })}`;
+  await startWithOwnUnit(host, WITH_OWN_FILE, `${files}; ${install}`);
+  await upgradesQuietly(host, command);
+  await host.run(`${IS_OURS} && serf info | grep 'encrypted = true'`);
+}
+
+async function expandsCommand(host: BootedDebian): Promise<void> {
+  const settings = `User=nobody
+WorkingDirectory=-/srv/my serf
+Environment="FILE=my serf.conf" FLAGS=-unknown
+EnvironmentFile=-/etc/default/missing
+EnvironmentFile=/etc/default/serf*
+ExecStart=
+ExecStart=/usr/bin/serf agent -node=%N -config-file \${FILE} \\
+  "-event-handler=user:a=echo -b $(touch /tmp/executed) \`touch /tmp/executed\`" $FLAGS $UNSET`;
+  const setFlags = (flags: string) => `(umask 077; echo 'FLAGS="${flags}"' >/etc/default/serf)`;
+  const setFile = (config: object) => configure("'/srv/my serf/my serf.conf'", config);
+  const files = `mkdir -p '/srv/my serf'; ${setFile(REJECTED)}; ${setFlags(`-encrypt=${KEY}`)}`;
+  await startWithOwnUnit(
+    host,
+    settings,
+    `${files}; touch ${UNITS}/serf.service.d/user.conf; ${INSTALL_THEIRS}`,
+  );
+  const outputs = [
+    await isRefusedWith(host, DPKG, "my serf.conf:1: tombstone_timeout"),
+    await isRefusedWith(
+      host,
+      `${setFile({})}; ${setFlags(`-join a b -encrypt ${KEY}`)}; ${DPKG}`,
+      "ExecStart: '-encrypt' would have no effect",
+    ),
+  ];
+  ok(!outputs.join().includes(KEY), outputs.join());
+  await upgradesQuietly(host, `${setFlags(`-encrypt=${KEY}`)}; ${DPKG}`);
+  await host.run(`${IS_OURS} && test ! -e /tmp/executed`);
+}
+
+async function validatesAfterHandler(host: BootedDebian): Promise<void> {
+  const upgrade = `${DPKG}; cp /srv/next.conf ${OWN_FILE}`;
+  const files = `echo [] >/etc/serf/keyring.json; ${configure("/srv/next.conf", REJECTED)}
+    ${configure(OWN_FILE, { event_handlers: [`user:upgrade=${upgrade}`] })}`;
+  await startWithOwnUnit(host, WITH_OWN_FILE, `${files}; ${INSTALL_THEIRS}`);
+  await host.run("serf event -coalesce=false upgrade");
+  await host.untilSucceeds(`journalctl --unit='serf-restart-*' | grep 'serf.conf:1: tombstone_timeout'`);
+  await host.run("serf info | grep 'version = go'");
+  await host.run(`echo {} | tee /srv/next.conf >${OWN_FILE}; serf event -coalesce=false upgrade`);
+  await host.untilSucceeds(IS_OURS);
+}
+
+async function validatesDropIn(host: BootedDebian): Promise<void> {
+  await reset(host);
+  const command =
+    "ExecStart=\nExecStart=/usr/bin/serf agent -cluster=%i -config-dir=/etc/serf@%i -config-file=%i.conf";
+  await host.run(`set -e; ${DPKG}; serf init -cluster=cache -access=open; systemctl start serf@cache
+    mkdir -p /var/lib/serf; ${configure("/var/lib/serf/cache.conf", REJECTED)}
+    ${restrict(`${command}\nWorkingDirectory=~`, "serf@")}`);
+  await isRefusedWith(host, DPKG, "cache.conf:1: tombstone_timeout", "serf@cache");
+  await upgradesQuietly(host, `echo {} >/var/lib/serf/cache.conf; ${DPKG}`);
+}
+
+async function cannotTell(host: BootedDebian): Promise<void> {
+  const wrapper = String.raw`printf '#!/bin/sh\nexec /usr/bin/serf "$@"\n' >/srv/serf; chmod +x /srv/serf`;
+  await startWithOwnUnit(host, "ExecStart=\nExecStart=/srv/serf agent", `${wrapper}; ${INSTALL_THEIRS}`);
+  const warning = /Cannot tell which configuration .* runs a script .* Checking \/etc\/serf\/ instead/;
+  match(await isRefusedWith(host, `echo [] >/etc/serf/x.json; ${DPKG}`, "/etc/serf/x.json"), warning);
+  match(await host.run(`rm /etc/serf/x.json; ${DPKG}; ${IS_OURS}`), warning);
 }

@@ -3,6 +3,7 @@ import type { Platform } from "../../platform/platform.ts";
 import { clusterFlag, existingDirectory, flaggedCluster } from "../chosen_agent.ts";
 import { defineCommand, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
+import { hideKeys } from "../hidden_key.ts";
 import { CONFIG_FLAGS, CONFIG_PATHS } from "./agent.ts";
 
 export default defineCommand<Platform>(
@@ -26,6 +27,13 @@ export default defineCommand<Platform>(
         "Also warn about options that HashiCorp's agent doesn't support. Use this flag before you switch " +
           "back to that agent.",
       ),
+      flag(
+        "stdin-unit",
+        "bool",
+        "",
+        "Only for the installers. Read a description of a systemd unit from standard input, and check the " +
+          "unit's flags and config files. If they cannot be determined, check the given files instead.",
+      ),
     ],
   },
   async ({ flags, platform }) => {
@@ -37,10 +45,16 @@ export default defineCommand<Platform>(
     if (paths.length === 0) {
       throw new UsageFailure("Specify the files or directories to check, such as /etc/serf");
     }
-    const { checkFiles, findingText } = await import("../../daemon/validate/config_faults.ts");
+    const { checkFiles, COMMAND_LINE, findingText } = await import("../../daemon/validate/config_faults.ts");
     const migration = flags.get("rollback") === true ? "rollback" : "upgrade";
-    const { files, findings } = await checkFiles(paths, platform, migration);
-    for (const finding of findings) platform.ui.out(`${findingText(finding)}\n`);
+    const { configPaths = [], ...agentFlags } = flags.get("stdin-unit") === true
+      ? await (await import("../unit_flags.ts")).unitCommandLine(paths, platform)
+      : { configPaths: paths };
+    const { files, findings } = await checkFiles(configPaths, platform, migration, agentFlags);
+    for (const finding of findings) {
+      const text = findingText(finding);
+      platform.ui.out(`${finding.file === COMMAND_LINE ? hideKeys(text) : text}\n`);
+    }
     const faults = findings.filter(({ isWarning }) => isWarning !== true).length;
     platform.ui.err(`${files.length} ${files.length === 1 ? "file" : "files"} read\n`);
     platform.ui.out(

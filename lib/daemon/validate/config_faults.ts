@@ -10,6 +10,7 @@ import type { Platform } from "../../platform/platform.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { type ConfigError, ConfigFileError, FILE_ERROR_PREFIX } from "../../support/config_error.ts";
 import { type ConfigFile, readConfigFiles } from "../../agent/config/config_file.ts";
+import { type ConfigLayer, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 import { readTagsFile } from "../../agent/tags_file.ts";
 import { findCheckWarnings } from "./check_warnings.ts";
 import { findCommandFaults } from "./command_faults.ts";
@@ -24,28 +25,34 @@ import { hasSecret, isWorldReadable } from "../../agent/config/secrets.ts";
 import { findGroupFault } from "../../access/token_files.ts";
 import { findServiceFaults } from "./service_access.ts";
 
+/** Takes the place of the file name in a finding about a flag. */
+export const COMMAND_LINE = "ExecStart";
+
 /**
  * Finds all errors and warnings in configuration files.
  * @param paths files, and directories with such files.
  * @param migration `upgrade` also warns where this agent behaves differently from HashiCorp's. `rollback` also warns
  *   about settings that HashiCorp's agent cannot use.
+ * @param flags the options on the agent's command line, which are checked together with the files.
  * @returns the findings, sorted by file and line, and the files that were read.
  */
 export async function checkFiles(
   paths: readonly string[],
   host: Platform,
   migration?: "upgrade" | "rollback",
+  flags: ConfigLayer = {},
 ): Promise<{ readonly findings: FileFinding[]; readonly files: readonly string[] }> {
   const platform = withMemory(host);
   const found = paths.flatMap((path) => readConfigFiles(path, platform.files));
   const { findings: unread, settings, files } = readAll(found);
+  const withFlags = [...settings, ...settingsOf(flags)];
   const findings = [
     ...unread,
     ...await findServiceFaults(files, settings, platform.files),
     ...settings.flatMap((setting) => warningsAbout(setting, settings, platform, migration === "rollback")),
     ...migration === "upgrade" ? findDifferences(settings, paths) : [],
-    ...await findInvalidSettings(settings, platform),
-    ...await findJoinFaults(settings, platform),
+    ...await findInvalidSettings(withFlags, platform),
+    ...await findJoinFaults(withFlags, platform),
     ...await findCommandFaults(settings, host),
   ];
   const placeOf = ({ file }: FileFinding) => found.findIndex((each) => each.file === file);
@@ -82,6 +89,14 @@ export async function findWarnings(
     ...await findJoinFaults(settings, platform),
     ...settings.flatMap((setting) => warningsAbout(setting, settings, platform, false)),
   ].filter(({ isWarning }) => isWarning === true);
+}
+
+function settingsOf(flags: ConfigLayer): Setting[] {
+  return OPTION_ENTRIES.flatMap(([field, { flag }]) => {
+    const given = flags[field];
+    const values = Array.isArray(given) ? given.map((item) => [item]) : given === undefined ? [] : [given];
+    return values.map((value) => ({ file: COMMAND_LINE, line: undefined, key: `-${flag}`, field, value }));
+  });
 }
 
 function readAll(

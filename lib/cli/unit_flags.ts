@@ -1,0 +1,44 @@
+/** Reads the command line of a systemd unit for `serf validate -stdin-unit`, as `serf agent` would read it. */
+import type { CommandLine } from "../agent/config/agent_config.ts";
+import { errorText } from "../base/error_text.ts";
+import { agentArguments, UnclearUnit } from "../daemon/validate/unit_command.ts";
+import type { Platform } from "../platform/platform.ts";
+import { lostProtection } from "./argument_check.ts";
+import { CommandFailure } from "./command.ts";
+import agent, { readCommandLine } from "./commands/agent.ts";
+import { FlagError, parseFlags } from "./flags.ts";
+import { hideKeys } from "./hidden_key.ts";
+
+/**
+ * Reads the description of a unit from standard input.
+ * @param fallback the config files to check if the unit's flags cannot be determined.
+ * @throws {CommandFailure} if the agent would reject its command line.
+ */
+export async function unitCommandLine(fallback: readonly string[], platform: Platform): Promise<CommandLine> {
+  try {
+    const bytes = await platform.readPayload("-").catch((error) => {
+      throw new UnclearUnit(`its description could not be read (${errorText(error)})`);
+    });
+    return parse(agentArguments(new TextDecoder().decode(bytes), platform.files));
+  } catch (error) {
+    if (!(error instanceof UnclearUnit)) throw error;
+    platform.ui.err(
+      `Warning: Cannot tell which configuration the unit uses, because ${error.message}. ` +
+        `Checking ${fallback.join(", ")} instead\n`,
+    );
+    return { configPaths: fallback };
+  }
+}
+
+function parse(args: readonly string[]): CommandLine {
+  const { spec } = agent;
+  try {
+    const flags = parseFlags(spec.flags, args, spec.payloads);
+    const fault = lostProtection(spec, flags);
+    if (fault !== undefined) throw new FlagError(fault);
+    return readCommandLine(flags);
+  } catch (error) {
+    if (!(error instanceof FlagError || error instanceof CommandFailure)) throw error;
+    throw new CommandFailure(`ExecStart: ${hideKeys(error.message)}`);
+  }
+}

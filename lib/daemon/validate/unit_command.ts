@@ -1,0 +1,94 @@
+/**
+ * Works out the flags with which a systemd unit will start the agent, so that the installers can validate them before
+ * a restart. Nothing in the unit is executed, and no error quotes it, because a command line can contain a secret.
+ */
+import { attempt } from "../../base/attempt.ts";
+import type { Files } from "../../platform/platform.ts";
+import { assignments, rawWords, words } from "./unit_text.ts";
+
+/** Thrown if the flags cannot be determined. The message completes "because ...". */
+export class UnclearUnit extends Error {
+  override readonly name = "UnclearUnit";
+}
+
+/** With these settings, the agent has other files, interfaces or variables than a process outside the unit. */
+const OWN_WORLD =
+  /^(?:(RootDirectory|RootImage|Bind\w*Paths|NetworkNamespacePath|(?:Pass|Unset)Environment)=.|(DynamicUser)=yes|(AmbientCapabilities)=.*cap_dac)/m;
+/** The variables that systemd sets only when it starts the process. */
+const SET_AT_START = /^(?:HOME|USER|LOGNAME|SHELL|INVOCATION_ID|[A-Z]+_DIRECTORY)$/;
+/** Where systemd looks for a program without a directory. */
+const SEARCH_PATH = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
+
+/**
+ * @param description four texts, separated by NUL: the output of `systemctl show`, `cat` and `show-environment`, and
+ *   the unit's environment files. packaging/agents.sh writes it.
+ * @returns the arguments after `serf agent`.
+ * @throws {UnclearUnit}
+ */
+export function agentArguments(description: string, files: Pick<Files, "readText" | "stat">): string[] {
+  const [properties = "", unitFiles = "", inherited = "", environmentFiles = ""] = description.split("\0");
+  // A masked unit runs nothing.
+  if (/^LoadState=masked$/m.test(properties)) return [];
+  const commands = [...properties.matchAll(/^ExecStart=\{ path=(.*?) ; argv\[\]=(.*) ; ignore_errors=/gm)];
+  if (commands.length !== 1) throw new UnclearUnit("it does not have exactly one ExecStart command");
+  const [, program, joined] = commands[0]!;
+  if (!isSerf(program!, files)) throw new UnclearUnit("ExecStart runs a script or another program");
+  const setting = OWN_WORLD.exec(properties)?.slice(1).join("");
+  if (setting !== undefined) throw new UnclearUnit(`it sets ${setting}`);
+
+  const own = words(/^Environment=(.*)/m.exec(properties)?.[1] ?? "").map(splitAssignment);
+  const variables = new Map([...assignments(inherited), ...own, ...assignments(environmentFiles)]);
+  const [, command, ...args] = regroup(joined!, lastCommand(unitFiles)).flatMap((word) =>
+    expand(word, variables)
+  );
+  if (command !== "agent") throw new UnclearUnit("ExecStart does not run 'serf agent'");
+  return args;
+}
+
+function isSerf(program: string, files: Pick<Files, "readText" | "stat">): boolean {
+  const path = program.includes("/")
+    ? program
+    : SEARCH_PATH.map((directory) => `${directory}/${program}`).find((each) =>
+      attempt(() => files.stat(each))
+    );
+  // The executable is too large to read.
+  return path?.endsWith("/serf") === true && attempt(() => files.readText(path))?.startsWith("#!") !== true;
+}
+
+function splitAssignment(text: string): [name: string, value: string] {
+  const [name, ...value] = text.split("=");
+  return [name!, value.join("=")];
+}
+
+/** Returns the `ExecStart` line that is in effect, as it is written in the unit or a drop-in. */
+function lastCommand(unitFiles: string): string {
+  const lines = unitFiles.replace(/^[ \t]*[#;].*\n/gm, "").replace(/\\\r?\n/g, " ");
+  const command = [...lines.matchAll(/^[ \t]*ExecStart[ \t]*=[ \t]*(.*)/gm)].at(-1)?.[1] ?? "";
+  // These prefixes change the user, or the meaning of the words.
+  if (/^-?[@:+!|]/.test(command)) throw new UnclearUnit("ExecStart has a special prefix");
+  return command;
+}
+
+/**
+ * `systemctl show` resolves specifiers such as `%i` and escapes, but joins the arguments with spaces. The written
+ * command shows which of these spaces belong to an argument.
+ */
+function regroup(joined: string, written: string): string[] {
+  const pieces = joined.split(" ");
+  const sizes = rawWords(written).map((word) => word.split(" ").length);
+  if (sizes.reduce((sum, size) => sum + size, 0) !== pieces.length) {
+    throw new UnclearUnit("the arguments in ExecStart are ambiguous");
+  }
+  return sizes.map((size) => pieces.splice(0, size).join(" "));
+}
+
+/** `$NAME` as a whole word becomes any number of arguments. `${NAME}` is replaced within its word. */
+function expand(word: string, variables: ReadonlyMap<string, string>): string[] {
+  const valueOf = (name: string) => {
+    const value = variables.get(name);
+    if (value === undefined && SET_AT_START.test(name)) throw new UnclearUnit(`ExecStart uses $${name}`);
+    return value ?? "";
+  };
+  if (/^\$[^{$]/.test(word)) return words(valueOf(word.slice(1)));
+  return [word.replace(/\$\$|\$\{(\w+)\}/g, (_, name) => name === undefined ? "$" : valueOf(name))];
+}
