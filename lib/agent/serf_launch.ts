@@ -1,14 +1,19 @@
 /** Binds the sockets and starts Serf. Used both by the agent and by programs that embed Serf as a library. */
 import type { Address } from "../base/address.ts";
+import { isSendForbidden } from "../base/error_kinds.ts";
+import { LogLimiter } from "../base/log_limiter.ts";
 import { type Logger, LogLevel, type TransportSink } from "../base/ports.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
-import type { GossipTransport, PacketLoss, Platform } from "../platform/platform.ts";
+import type { GossipOptions, GossipTransport, PacketLoss, Platform } from "../platform/platform.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { SerfOptions } from "../serf/options.ts";
 import { Serf } from "../serf/serf.ts";
 import type { SerfPorts } from "../serf/serf_ports.ts";
 import { Re2Matcher } from "../support/regex/re2_matcher.ts";
 import { supportAes192Soon } from "./gossip_keys.ts";
+
+/** A firewall or a missing route makes every send fail, so one line a minute is enough. */
+const SEND_LINES_PER_SECOND = 1 / 60;
 
 interface Identity {
   readonly name: string;
@@ -48,10 +53,19 @@ export async function launchSerf(
   logger: Logger,
 ): Promise<LaunchedSerf> {
   const { clock, random } = platform;
-  const transport = await bind(launch, platform, logger);
+  const sendLog = new LogLimiter(clock, logger, 1, SEND_LINES_PER_SECOND);
+  let serf: Serf | undefined;
+  const transport = await bind(launch, platform, {
+    tcpTimeoutMs: launch.options.memberlist.tcpTimeoutMs,
+    onPacketsLost: (loss) => logger.log(LogLevel.warn, lossText(loss)),
+    onSendFailed(to, error) {
+      sendLog.log(LogLevel.warn, sendFailureText(error));
+      serf?.memberlist.linkTests.onSendFailed(to, error);
+    },
+  });
   try {
     const ports = { clock, random, transport, logger, regex: new Re2Matcher(clock), ...launch.ports };
-    const serf = createSerf(launch, await launch.identify(transport.bound), transport.bound.port, ports);
+    serf = createSerf(launch, await launch.identify(transport.bound), transport.bound.port, ports);
     serf.start(launch.onRejoined);
     transport.start(launch.sharePort?.(serf.memberlist) ?? serf.memberlist);
     if (launch.keyring !== undefined) supportAes192Soon(launch.keyring, logger);
@@ -62,13 +76,14 @@ export async function launchSerf(
   }
 }
 
-async function bind(launch: SerfLaunch, platform: LaunchPlatform, logger: Logger): Promise<GossipTransport> {
+async function bind(
+  launch: SerfLaunch,
+  platform: LaunchPlatform,
+  options: GossipOptions,
+): Promise<GossipTransport> {
   const host = launch.bind.host || "0.0.0.0";
   try {
-    return await platform.bindGossip(host, launch.bind.port, {
-      tcpTimeoutMs: launch.options.memberlist.tcpTimeoutMs,
-      onPacketsLost: (loss) => logger.log(LogLevel.warn, lossText(loss)),
-    });
+    return await platform.bindGossip(host, launch.bind.port, options);
   } catch (error) {
     throw launch.explainBind(error, host);
   }
@@ -86,6 +101,11 @@ function createSerf(
   } catch (error) {
     throw launch.explainSnapshot?.(error) ?? error;
   }
+}
+
+function sendFailureText(error: string): string {
+  const suspect = isSendForbidden(error) ? "firewall" : "network and routes";
+  return `memberlist: Failed to send UDP packet: ${error}. Check this host's ${suspect}`;
 }
 
 function lossText({ lostPackets, bufferBytes, wantedBytes }: PacketLoss): string {

@@ -43,6 +43,11 @@ export function isNetworkUnreachable(error: string): boolean {
   return /network is unreachable/i.test(error);
 }
 
+/** True if the sender's own firewall refused a packet. Linux reports EPERM, and Windows EACCES. */
+export function isSendForbidden(error: string): boolean {
+  return /operation not permitted|permission denied/.test(error);
+}
+
 export function isOutOfFileDescriptors(error: string): boolean {
   return /too many open files/i.test(error);
 }

@@ -9,6 +9,7 @@ import { unprovenLoss } from "./rules/unproven_loss.ts";
 import { nameConflicts, wrongAddresses } from "./rules/names.ts";
 import { otherTimings, wrongClocks } from "./rules/differences.ts";
 import { localFaults } from "./rules/local_faults.ts";
+import { ownFirewalls } from "./rules/own_firewall.ts";
 import { heavyLoss } from "./rules/heavy_loss.ts";
 import { lostPackets } from "./rules/loss.ts";
 import { lateEvents, lostEvents } from "./rules/lost_events.ts";
@@ -66,6 +67,7 @@ const LINK_RULES: readonly ((facts: ReportIndex) => Conclusion)[] = [
   loopbackMembers,
   nameConflicts,
   wrongAddresses,
+  ownFirewalls,
   pauses,
   restarts,
   endedMeanwhile,

@@ -9,9 +9,29 @@ import { ListenError, TransportError, type TransportErrorKind } from "../base/er
 export const CLOSED_TEXT = "use of closed network connection";
 
 /**
+ * Linux's texts for Winsock's error numbers. Windows has other texts, in the user's language, but the doctor recognizes
+ * errors by their text (error_kinds.ts). No other system has numbers in this range.
+ */
+const WINSOCK_TEXTS: Readonly<Record<string, string>> = {
+  10013: "permission denied",
+  10024: "too many open files",
+  10048: "address already in use",
+  10049: "cannot assign requested address",
+  10050: "network is down",
+  10051: "network is unreachable",
+  // Windows reports this one where Linux reports a write to a connection that the peer has closed.
+  10053: "broken pipe",
+  10054: "connection reset by peer",
+  10060: "connection timed out",
+  10061: "connection refused",
+  10064: "host is down",
+  10065: "no route to host",
+};
+
+/**
  * Returns the system's error text as Go prints it: `No such file or directory (os error 2): open '/x'` becomes `no such
- * file or directory`. On Windows, the first letter stays as it is. The errors from lib/platform/node have only the
- * system's text.
+ * file or directory`. On Windows, socket errors get Linux's texts, and other errors keep their first letter. The errors
+ * from lib/platform/node have only the system's text.
  */
 export function systemErrorText(error: unknown, os?: string): string {
   // Deno's error text suggests permission flags, which a compiled program does not accept.
@@ -20,7 +40,9 @@ export function systemErrorText(error: unknown, os?: string): string {
   // These two errors come from Deno and not from the system.
   if (message.includes("unexpected NUL byte")) return "invalid argument";
   if (message.includes("shorter than SUN_LEN")) return "the path is too long for a socket";
-  const system = /^(.*?) \(os error \d+\)/.exec(message);
+  const system = /^(.*?) \(os error (\d+)\)/.exec(message);
+  const translated = WINSOCK_TEXTS[system?.[2] ?? ""];
+  if (translated !== undefined) return translated;
   const text = system === null ? message : system[1]!;
   // Only Deno writes `(os error 2)`. So this line does not ask for Deno on Node.js.
   if (system !== null && (os ?? Deno.build.os) === "windows") return text;
@@ -98,6 +120,11 @@ export function streamError(operation: "read" | "write", path: string, cause: un
     `${operation} tcp ${path}: ${operation}: ${systemErrorText(cause)}`,
     { cause },
   );
+}
+
+/** Returns a text such as `write udp 10.0.0.2:7946: sendto: operation not permitted`. */
+export function sendErrorText(endpoint: string, cause: unknown): string {
+  return `write udp ${endpoint}: sendto: ${systemErrorText(cause)}`;
 }
 
 /**

@@ -89,6 +89,11 @@ export interface GossipOptions {
    * system keeps the buffer small.
    */
   readonly onPacketsLost?: (loss: PacketLoss) => void;
+  /**
+   * Called for each packet that the system has refused to send.
+   * @param error such as `write udp 10.0.0.2:7946: sendto: operation not permitted`.
+   */
+  readonly onSendFailed?: (to: Address, error: string) => void;
 }
 
 export interface PacketLoss {

@@ -85,13 +85,17 @@ export const LINK_TEST = objectOf({
   udpMs: described(NUMBER, "The round-trip time over UDP. Omitted when no ping was answered."),
   udpBytes: described(NUMBER, "The largest UDP payload that was answered."),
   udpBytesMax: described(NUMBER, "The largest UDP payload that was sent."),
+  udpError: described(
+    TEXT,
+    "Why the agent's own host refused to send the UDP pings. Omitted if any was sent, and before version 1.10.0.",
+  ),
   tcpMs: described(
     NUMBER,
     "The time of a ping over TCP, including the time to connect. Omitted when no ping was answered.",
   ),
   /** Why the last ping over TCP failed; "" when one was answered. */
   tcpError: TEXT,
-}, ["udpMs", "tcpMs"]);
+}, ["udpMs", "udpError", "tcpMs"]);
 
 /** The pings that the regular probes have sent to one member in the last 3 minutes. Each number is an age in seconds. */
 const PINGS = objectOf({ to: TEXT, answeredAgoS: listOf(NUMBER), lostAgoS: listOf(NUMBER) });

@@ -42,6 +42,7 @@ export const SETUP_FIELDS = {
     TEXT,
     "The container bridge whose address an agent advertises while it is alone.",
   ),
+  advertisedName: described(TEXT, "The host name in 'advertise', which the agent resolved at startup."),
   vanishedServices: described(
     listOf(VANISHED_SERVICE),
     "The services that lost their checks in an agent restart within the last hour.",

@@ -37,7 +37,7 @@ testFaults(
     await step("a stopped process, and a host that cannot send over UDP", async () => {
       await using _firewall = await drop("o02", { output: "udp dport 7946" });
       cluster.agent("o06").signal("SIGSTOP");
-      await doctor.finds(HEALTHY, ["process-stuck o06", "udp-outbound-blocked o02"])
+      await doctor.finds(HEALTHY, ["udp-outbound-blocked o02", "process-stuck o06"])
         .finally(() => cluster.agent("o06").signal("SIGCONT"));
     });
   },

@@ -1,5 +1,5 @@
 /** Runs this program for other systems under emulators. They are slow, so the time limits are minutes. */
-import { equal, ok } from "../support/assert.ts";
+import { equal, match, ok } from "../support/assert.ts";
 import { commandAt, eventually, membersOf, runCommand, withAgents } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
 import {
@@ -9,6 +9,8 @@ import {
   LINUX_ARM64,
   WINDOWS,
 } from "../support/foreign_system.ts";
+import { CAN_FILTER } from "../lab/network/firewall.ts";
+import { HostPair, KEY_FLAGS } from "../support/host_pair.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 const LIMIT_MS = 300_000;
@@ -16,6 +18,36 @@ const LIMIT_MS = 300_000;
 // The shell starts another program for these handlers.
 testSystem(LINUX_ARM64, "127.16.1", "/bin/echo here");
 testSystem(WINDOWS, "127.16.2", "cmd /C echo here");
+
+Deno.test({
+  name: "on Windows, the doctor and the commands recognize a firewall, a missing route and a taken port",
+  ignore: OURS === undefined || DEBIAN_ROOT === undefined || !CAN_FILTER,
+  fn: async (test) => {
+    const directory = await Deno.makeTempDir({ prefix: "serf-systems-" });
+    try {
+      const windows = await foreignSerf(WINDOWS, directory);
+      for (const [kind, key] of Object.entries(KEY_FLAGS)) {
+        await test.step(kind, () => namesCauses(windows, key));
+      }
+    } finally {
+      await Deno.remove(directory, { recursive: true });
+    }
+  },
+});
+
+async function namesCauses(windows: string, key: readonly string[]): Promise<void> {
+  await using pair = await HostPair.create();
+  await pair.start("two", [OURS!], key);
+  await pair.start("one", [windows], [...key, "-bind=10.7.0.1", "-join=10.7.0.2"]);
+  await pair.untilAlive();
+  await pair.run("one", "ip route del 10.7.0.0/24");
+  await pair.finds("one", ["route-missing one"]);
+  await pair.run("one", "ip route add 10.7.0.0/24 dev eth0");
+  await pair.untilAlive();
+  await pair.filterOutput("one", "udp dport 7946 drop");
+  await pair.finds("one", ["udp-outbound-blocked one"]);
+  match(await pair.run("one", `${windows} agent -bind=10.7.0.1 || true`), /bind: address already in use/);
+}
 
 function testSystem(system: ForeignSystem, network: string, handler: string): void {
   Deno.test({

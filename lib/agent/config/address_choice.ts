@@ -32,6 +32,12 @@ export async function resolveHostPort(
   return { host: found.find((ip) => !ip.includes(":")) ?? found[0]!, port: number };
 }
 
+/** Returns the host name in an address that {@linkcode resolveHostPort} accepts. Undefined for an IP address. */
+export function hostNameIn(text: string): string | undefined {
+  const { host } = splitHostPort(lacksPort(text) ? `${text}:${DEFAULT_PORT}` : text);
+  return parseIp(host) === undefined ? host : undefined;
+}
+
 /**
  * Resolves the configured advertise address.
  *

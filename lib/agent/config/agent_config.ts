@@ -68,6 +68,8 @@ export interface AgentConfig extends
   readonly bind: HostPort;
   /** The configured address at which other members reach this node. Undefined if the agent chooses the address. */
   readonly advertise: HostPort | undefined;
+  /** The host name from which `advertise` was resolved. Missing if the option is an IP address, or is not set. */
+  readonly advertisedName?: string;
   /** The decoded encryption key. Its length is not checked yet. */
   readonly encryptKey: Uint8Array | undefined;
   readonly logLevel: LogLevel;

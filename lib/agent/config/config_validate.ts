@@ -9,7 +9,7 @@ import type { LogLevel } from "../../base/ports.ts";
 import { type ProfileName, PROFILES } from "../../memberlist/options.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { AgentConfig, AgentSettings, CommandLine } from "./agent_config.ts";
-import { chooseBind, resolveAdvertised } from "./address_choice.ts";
+import { chooseBind, hostNameIn, resolveAdvertised } from "./address_choice.ts";
 import {
   ConfigError,
   DEPRECATION_PREFIX,
@@ -169,6 +169,7 @@ export async function resolveConfig(
     "Invalid advertise address",
     () => resolveAdvertised(settings.advertise, bind, platform),
   );
+  const advertisedName = advertise && hostNameIn(settings.advertise);
   const encryptKey = settings.encryptKey === ""
     ? undefined
     : orExplain("Invalid encryption key", () => decodeGoBase64(settings.encryptKey));
@@ -179,6 +180,7 @@ export async function resolveConfig(
     ...settings,
     bind,
     advertise,
+    ...advertisedName !== undefined && { advertisedName },
     encryptKey,
     logLevel,
     logFormat,

@@ -230,13 +230,14 @@ export class Inquiries {
     const failedWrites = this.#agent.disk.failedWrites();
     const nextStart = this.nextStart.recent;
     const closedCopies = this.#closedCopies.recent ?? [];
-    const { cluster } = this.#agent.config;
+    const { cluster, advertisedName } = this.#agent.config;
     return {
       ...cluster !== "" && { cluster },
       ...failedWrites.length > 0 && { failedWrites },
       ...nextStart !== undefined && { nextStart },
       ...closedCopies.length > 0 && { closedCopies },
       ...advertisedBridge !== undefined && { advertisedBridge },
+      ...advertisedName !== undefined && { advertisedName },
       ...this.#setupReport(),
       ...this.#lastChanges(),
       ...isKeyReadable(this.#agent) && { isKeyReadable: true },

@@ -63,7 +63,7 @@ export function wrongAddresses(facts: ReportIndex): Conclusion {
     if (answeredBy === undefined && seenFrom === undefined) return [];
     return answeredBy !== undefined && seenFrom === undefined && member.status === "failed"
       ? [reusedAddress(name, address, answeredBy)]
-      : [addressFinding(name, address, answeredBy, seenFrom)];
+      : [addressFinding(facts, name, address, answeredBy, seenFrom)];
   });
   return blaming(findings);
 }
@@ -95,16 +95,12 @@ function reusedAddress(name: string, address: string, answeredBy: string): Findi
 }
 
 function addressFinding(
+  facts: ReportIndex,
   name: string,
   address: string,
   answeredBy: string | undefined,
   seenFrom: string | undefined,
 ): Finding {
-  const real = seenFrom === undefined
-    ? "the host's own address"
-    : hostOf(seenFrom) === hostOf(address)
-    ? seenFrom
-    : hostOf(seenFrom);
   return {
     code: answeredBy === undefined ? "address-unreachable" : "address-taken",
     severity: "error",
@@ -112,7 +108,28 @@ function addressFinding(
       ? `${name} advertises ${address}, but nothing answers there.`
       : `${name} advertises ${address}, but ${answeredBy} answers there.`,
     evidence: seenFrom === undefined ? [] : [`Packets from ${name} have the source address ${seenFrom}.`],
-    advice: advise`Set 'advertise' to ${real} on ${name}, and restart its agent.`,
+    advice: addressAdvice(facts, name, address, seenFrom),
     members: [name],
   };
+}
+
+/** An agent resolves a host name in `advertise` only at startup, so a restart is enough after the address has changed. */
+function addressAdvice(
+  facts: ReportIndex,
+  name: string,
+  address: string,
+  seenFrom: string | undefined,
+): string {
+  const setTo = (real: string) => advise`Set 'advertise' to ${real} on ${name}, and restart its agent.`;
+  if (seenFrom !== undefined && hostOf(seenFrom) === hostOf(address)) return setTo(seenFrom);
+  const real = seenFrom === undefined ? "the host's own address" : hostOf(seenFrom);
+  const report = facts.reportOf(name);
+  // Other agents cannot fetch a report from a wrong address.
+  if (report === undefined) {
+    return advise`If 'advertise' on ${name} is a host name that now resolves to ${real}, just restart its agent. ` +
+      advise`Otherwise, set 'advertise' to ${real}, and restart it.`;
+  }
+  if (report.advertisedName === undefined) return setTo(real);
+  return advise`Make sure that ${report.advertisedName} resolves to ${real}, and restart the agent on ${name}. ` +
+    "It looks up the name in 'advertise' only at startup.";
 }

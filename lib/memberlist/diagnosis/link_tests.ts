@@ -16,6 +16,7 @@
  *
  * The acks do not affect the health score or the network coordinates.
  */
+import type { Address } from "../../base/address.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { LinkTest } from "../../report/report.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
@@ -70,6 +71,11 @@ export class LinkTests {
     }
   }
 
+  /** Call this when the operating system has refused to send a packet. */
+  onSendFailed(to: Address, error: string): void {
+    for (const test of this.#running.values()) test.onSendFailed(to, error);
+  }
+
   /** Cancels all tests without calling their callbacks. */
   stop(): void {
     for (const test of this.#running.values()) test.stop();
@@ -96,6 +102,8 @@ class RunningTest {
   #udpMs = Infinity;
   #udpBytes = 0;
   #udpBytesMax = 0;
+  #failedSends = 0;
+  #udpError = "";
   #tcpPings = 0;
   #tcpMs: number | undefined = undefined;
   #tcpError = "";
@@ -116,6 +124,12 @@ class RunningTest {
     clock.disarm(this.#timer);
     for (const seqNo of this.#seqNos) acks.release(seqNo);
     this.listeners.length = 0;
+  }
+
+  onSendFailed(to: Address, error: string): void {
+    if (!to.equals(this.#node.address)) return;
+    this.#failedSends++;
+    this.#udpError = error;
   }
 
   sendRound(): void {
@@ -215,6 +229,8 @@ class RunningTest {
     const isOver = this.#hasTimedOut && this.#tcpPings === 0;
     if (this.#hasEnded || !isAnswered && !isOver) return;
     const { clock } = this.#parts.engine;
+    // A host that refuses only a few packets, such as the largest ones, is not the reason why no ping was answered.
+    const isUnsent = this.#udpBytes === 0 && this.#failedSends >= this.#seqNos.length;
     const test: LinkTest = {
       to: this.#node.name,
       address: this.#node.address.toString(),
@@ -222,6 +238,7 @@ class RunningTest {
       ...(this.#udpBytes > 0 && { udpMs: this.#udpMs }),
       udpBytes: this.#udpBytes,
       udpBytesMax: this.#udpBytesMax,
+      ...(isUnsent && { udpError: this.#udpError }),
       ...(this.#tcpMs !== undefined && { tcpMs: this.#tcpMs }),
       tcpError: this.#tcpMs === undefined ? this.#tcpError : "",
     };

@@ -23,6 +23,7 @@ export class SocketTransport implements GossipTransport {
   bound: Address;
   readonly counters = new TransportCounters();
   readonly #inbound: ConstructorParameters<typeof ExchangeServer>[1];
+  readonly #onSendFailed: GossipOptions["onSendFailed"];
   #udp: UdpSocket;
   #server: ExchangeServer;
   #sink: TransportSink | undefined = undefined;
@@ -37,7 +38,7 @@ export class SocketTransport implements GossipTransport {
   constructor(
     bound: Address,
     { listener, datagrams, reach, connect }: GossipSockets,
-    { tcpTimeoutMs: timeoutMs }: GossipOptions,
+    { tcpTimeoutMs: timeoutMs, onSendFailed }: GossipOptions,
     clock: Clock,
     faults: FaultHook,
     streamsMax = Infinity,
@@ -45,7 +46,8 @@ export class SocketTransport implements GossipTransport {
     const limits = streamLimits(streamsMax);
     const { counters } = this;
     this.bound = bound;
-    this.#udp = new UdpSocket(datagrams, reach, counters);
+    this.#onSendFailed = onSendFailed;
+    this.#udp = new UdpSocket(datagrams, reach, counters, onSendFailed);
     this.#inbound = { clock, faults, budget: new StreamBudget(limits), counters, timeoutMs };
     this.#server = new ExchangeServer(listener, this.#inbound);
     this.outboundBudget = new StreamBudget(limits);
@@ -57,7 +59,7 @@ export class SocketTransport implements GossipTransport {
     this.#udp.close();
     this.#server.close();
     this.bound = bound;
-    this.#udp = new UdpSocket(datagrams, reach, this.counters);
+    this.#udp = new UdpSocket(datagrams, reach, this.counters, this.#onSendFailed);
     this.#server = new ExchangeServer(listener, this.#inbound);
     if (this.#sink !== undefined) this.start(this.#sink);
   }

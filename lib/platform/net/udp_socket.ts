@@ -3,6 +3,8 @@ import { Address } from "../../base/address.ts";
 import type { TransportSink } from "../../base/ports.ts";
 import type { TransportCounters } from "../../base/transport_counters.ts";
 import { SENDS_MAX } from "../../base/transport_limits.ts";
+import { sendErrorText } from "../go_errors.ts";
+import type { GossipOptions } from "../platform.ts";
 import type { AddressFamilies, DatagramSocket, SocketAddress } from "./sockets.ts";
 import { closeQuietly } from "./stream_io.ts";
 
@@ -19,8 +21,9 @@ const SENDER_SLOTS = 1024;
  */
 interface SendSlot {
   readonly bytes: Uint8Array;
+  to: Address;
   readonly onSent: () => void;
-  readonly onFailed: () => void;
+  readonly onFailed: (error: unknown) => void;
 }
 
 /** A UDP socket with a cache of senders' addresses, and reusable send buffers. */
@@ -28,16 +31,23 @@ export class UdpSocket {
   readonly #socket: DatagramSocket;
   readonly #reach: AddressFamilies;
   readonly #counters: TransportCounters;
+  readonly #onSendFailed: GossipOptions["onSendFailed"];
   readonly #senders = new SenderCache();
   /** At most SENDS_MAX entries. */
   readonly #freeSlots: SendSlot[] = [];
   #slotCount = 0;
   #closed = false;
 
-  constructor(socket: DatagramSocket, reach: AddressFamilies, counters: TransportCounters) {
+  constructor(
+    socket: DatagramSocket,
+    reach: AddressFamilies,
+    counters: TransportCounters,
+    onSendFailed?: GossipOptions["onSendFailed"],
+  ) {
     this.#socket = socket;
     this.#reach = reach;
     this.#counters = counters;
+    this.#onSendFailed = onSendFailed;
   }
 
   /**
@@ -57,18 +67,19 @@ export class UdpSocket {
   }
 
   /**
-   * Sends a copy of `bytes`. If sending fails later, only the counters show it.
+   * Sends a copy of `bytes`. If sending fails later, the error is counted, and passed to `onSendFailed`.
    *
    * @returns false when the socket is closed, the datagram is too large, or the socket cannot send to this address.
    */
   send(to: Address, bytes: Uint8Array): boolean {
     if (this.#closed || to.port === 0 || bytes.length > PAYLOAD_BYTES_MAX) return false;
     if (this.#reach === (to.isIpv6 ? "v4" : "v6")) return false;
-    const slot = this.#takeSlot();
+    const slot = this.#takeSlot(to);
     if (slot === undefined) {
       this.#counters.packetsDropped++;
       return true;
     }
+    slot.to = to;
     let payload: Uint8Array;
     if (bytes.length <= SLOT_BYTES) {
       slot.bytes.set(bytes);
@@ -91,19 +102,22 @@ export class UdpSocket {
     closeQuietly(this.#socket);
   }
 
-  #takeSlot(): SendSlot | undefined {
+  #takeSlot(to: Address): SendSlot | undefined {
     const free = this.#freeSlots.pop();
     if (free !== undefined || this.#slotCount === SENDS_MAX) return free;
     this.#slotCount++;
     const slot: SendSlot = {
       bytes: new Uint8Array(SLOT_BYTES),
+      to,
       onSent: () => {
         this.#counters.packetsSent++;
         this.#freeSlots.push(slot);
       },
-      onFailed: () => {
-        if (!this.#closed) this.#counters.packetErrors++;
+      onFailed: (error) => {
+        if (this.#closed) return;
+        this.#counters.packetErrors++;
         this.#freeSlots.push(slot);
+        this.#onSendFailed?.(slot.to, sendErrorText(String(slot.to), error));
       },
     };
     return slot;

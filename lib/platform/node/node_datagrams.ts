@@ -50,7 +50,12 @@ export function datagramSocket(socket: Socket, faults: FaultHook): DatagramSocke
     },
     send: (bytes, { hostname, port }) =>
       new Promise<void>((resolve, reject) => {
-        socket.send(bytes, port, hostname, (error) => error === null ? resolve() : reject(error));
+        socket.send(
+          bytes,
+          port,
+          hostname,
+          (error) => error === null ? resolve() : reject(systemError(error)),
+        );
       }),
     close: () => socket.close(),
   };

@@ -20,16 +20,16 @@ const HARMLESS: Readonly<Record<string, string>> = {
     joinFault.addresses joinFault.error joined.addresses members.name members.address
     members.seenFrom members.reason members.tags members.copies.service members.copies.value members.failedRuns
     members.version members.accusers.name members.tcpError checks.to checks.address
-    checks.tcpError pings.to refusals.host refusals.member deployed.name deployed.version deployed.state restarting.member
+    checks.tcpError checks.udpError pings.to refusals.host refusals.member deployed.name deployed.version deployed.state restarting.member
     restarting.name nextStart.missingServers vanishedServices.service unknownNames.name
     removedServices.service
     unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed failedRuns.repeat
-    undeployedServices.service undeployedServices.name awaitedFiles.name advertisedBridge
+    undeployedServices.service undeployedServices.name awaitedFiles.name advertisedBridge advertisedName
     installations.name installations.services installations.failure.version keptSets.name keptSets.version
     keptSets.files unremovedCopies.path silentNames.name lastReload.keys handlers.event handlers.failedEvent
     handlers.unresolved.event`,
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
-    links.address links.tcpError unchecked notes drained remarks.text remarks.members
+    links.address links.tcpError links.udpError unchecked notes drained remarks.text remarks.members
     version findings.deployment services`,
   "history": `witnesses.name silent incidents.about incidents.reason incidents.seenBy splits.sides`,
   "services": `services.name services.copies.member services.copies.address services.copies.value

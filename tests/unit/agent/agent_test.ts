@@ -3,8 +3,10 @@ import { Agent } from "../../../lib/agent/agent.ts";
 import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";
 import { AgentLogger } from "../../../lib/agent/log/agent_logger.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
+import { Address } from "../../../lib/base/address.ts";
 import { JoinError } from "../../../lib/base/errors.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
+import type { LinkTest } from "../../../lib/report/report.ts";
 import type { MemberEvent } from "../../../lib/serf/members/member.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
@@ -453,4 +455,56 @@ Deno.test("Agent: a shutdown drops events that are being coalesced", async () =>
   agent.shutdown();
   deepEqual(events, []);
   ok(!lines.some((line) => line.includes("Received event")));
+});
+
+Deno.test("an agent reports the host name in advertise, but not an IP address", async () => {
+  const names = {
+    "a.test": "a.test",
+    "a.test:8000": "a.test",
+    "10.1.0.1": undefined,
+    "[fd00::1]:80": undefined,
+  };
+  for (const [advertise, name] of Object.entries({ ...names, "": undefined })) {
+    const { agent } = await create({ ...A, advertise }, { hosts: { "a.test": ["10.1.0.1"] } });
+    equal(agent.reporter.report().advertisedName, name);
+    agent.shutdown();
+  }
+});
+
+Deno.test("an agent logs the packets that its host refuses to send, at most once a minute", async () => {
+  const { agent, platform, lines } = await create(A);
+  const fail = (error: string) =>
+    platform.gossipOptions!.onSendFailed!(Address.fromHost("10.1.0.2", 7946), error);
+  for (let i = 0; i < 6; i++) {
+    fail("operation not permitted");
+    await pass(platform, 9_000);
+  }
+  await pass(platform, 7_000);
+  fail("network is unreachable");
+  deepEqual(lines.filter((line) => line.includes("Failed to send")), [
+    "[WARN] memberlist: Failed to send UDP packet: operation not permitted. Check this host's firewall",
+    "[WARN] memberlist: Failed to send UDP packet: network is unreachable. Check this host's network and routes (5 more lines suppressed)",
+  ]);
+  agent.shutdown();
+});
+
+Deno.test("a link test reports the system's error only if its host refused all UDP pings", async () => {
+  const { agent, platform } = await create(A);
+  const peer = await create(B, { network: platform.network });
+  await inTime(platform, agent.join(["10.1.0.2"], false));
+  await pass(platform, 3_000);
+  const errorAfter = async (host: string, failures: number) => {
+    const result = new Promise<LinkTest | undefined>((resolve) => agent.serf.testLink("b", resolve));
+    for (let i = 0; i < failures; i++) {
+      platform.gossipOptions!.onSendFailed!(Address.fromHost(host, 7946), "no");
+    }
+    return (await inTime(platform, result))!.udpError;
+  };
+  equal(await errorAfter("10.1.0.2", 100), undefined, "a ping was answered");
+  peer.agent.shutdown();
+  // Each of three rounds has six sizes.
+  equal(await errorAfter("10.1.0.2", 18), "no");
+  equal(await errorAfter("10.1.0.2", 17), undefined);
+  equal(await errorAfter("10.1.0.3", 18), undefined);
+  agent.shutdown();
 });

@@ -163,6 +163,26 @@ Deno.test("diagnose() finds an advertised address that another member has, and a
   ok(only(moved).advice.includes("10.0.0.77"), only(moved).advice);
 });
 
+Deno.test("diagnose() advises a restart instead of a fixed address if advertise may be a host name", () => {
+  const adviceAt = (self: string, seenFrom: string, report: Partial<AgentReport> = {}) => {
+    const tcp = (_from: string, to: string) => to === "c" ? "dial tcp: connect: connection refused" : "";
+    return only({ udp: noUdp("c", "in"), tcp, members: { c: { seenFrom } }, reports: { c: report } }, self)
+      .advice;
+  };
+  const moved = "10.0.0.77:7946";
+  equal(adviceAt("c", moved), "Set 'advertise' to 10.0.0.77 on c, and restart its agent.");
+  equal(
+    adviceAt("c", moved, { advertisedName: "c.test" }),
+    "Make sure that c.test resolves to 10.0.0.77, and restart the agent on c. It looks up the name in 'advertise' only at startup.",
+  );
+  equal(
+    adviceAt("a", moved),
+    "If 'advertise' on c is a host name that now resolves to 10.0.0.77, just restart its agent. Otherwise, set 'advertise' to 10.0.0.77, and restart it.",
+  );
+  // No restart corrects the port.
+  equal(adviceAt("a", "10.0.0.3:8000"), "Set 'advertise' to 10.0.0.3:8000 on c, and restart its agent.");
+});
+
 Deno.test("diagnose() does not report that a dead member answers at the address of another dead member", () => {
   // The agent on c had the name b before. Now it does not run.
   const isEnded = (name: string) => "bc".includes(name);

@@ -1,5 +1,12 @@
 import { equal } from "../../support/assert.ts";
 import {
+  isConnectionRefused,
+  isNetworkUnreachable,
+  isOutOfFileDescriptors,
+  isRejectedByPeer,
+  isSendForbidden,
+} from "../../../lib/base/error_kinds.ts";
+import {
   dialError,
   dialLookupError,
   listenError,
@@ -73,4 +80,21 @@ Deno.test("socket errors have Go's texts, and distinguish local from remote caus
     systemError("Address already in use (os error 98)", "EADDRINUSE"),
   );
   equal(taken.message, "listen udp h:1: bind: address already in use");
+});
+
+Deno.test("the doctor recognizes Windows' socket errors in any language", () => {
+  const kinds = [
+    [10013, isSendForbidden],
+    [10024, isOutOfFileDescriptors],
+    [10051, isNetworkUnreachable],
+    [10053, isRejectedByPeer],
+    [10054, isRejectedByPeer],
+    [10061, isConnectionRefused],
+  ] as const;
+  const textOf = (number: number) =>
+    systemErrorText(new Error(`Ein Fehler. (os error ${number})`), "windows");
+  for (const [number, isOfKind] of kinds) equal(isOfKind(textOf(number)), true, String(number));
+  equal(textOf(10048), "address already in use");
+  equal(textOf(10065), "no route to host");
+  equal(textOf(10022), "Ein Fehler.");
 });

@@ -66,6 +66,20 @@ Deno.test("UdpSocket drops and counts datagrams when too many sends are in progr
   equal(counters.packetsDropped, 88);
 });
 
+Deno.test("UdpSocket reports each failed send with its destination, until it is closed", async () => {
+  const fake = new FakeConn();
+  const failures: string[] = [];
+  const socket = new UdpSocket(fake.conn, "v4", new TransportCounters(), (to, error) => {
+    failures.push(`${to.port} ${error}`);
+  });
+  for (const port of [1, 2, 3]) {
+    socket.send(SOMEBODY.withPort(port), Uint8Array.of(1));
+    if (port === 3) socket.close();
+    await fake.settle(true);
+  }
+  deepEqual(failures, ["1 write udp 127.0.10.7:1: sendto: x", "2 write udp 127.0.10.7:2: sendto: x"]);
+});
+
 Deno.test("UdpSocket.send() refuses datagrams that it can never send", () => {
   const v4 = Address.fromHost("127.0.0.1", 1);
   const v6 = Address.fromHost("::1", 1);
