@@ -13,10 +13,12 @@ declare const SCRIPT_OF_COMMAND: readonly [command: string, script: ScriptName][
 function runEngine(): void {
   const { Script } = process.getBuiltinModule("node:vm");
   const { inflateRawSync } = process.getBuiltinModule("node:zlib");
+  // Each file fits in one chunk, so that no chunks need to be joined.
   const inflate = (name: string) =>
-    inflateRawSync(Deno.readFileSync(`${import.meta.dirname}/${name}`), { chunkSize: 1 << 20 });
+    inflateRawSync(Deno.readFileSync(`${import.meta.dirname}/${name}`), { chunkSize: 1 << 22 });
   const options = { filename: "engine.js", cachedData: inflate(ENGINE_CACHE) };
-  new Script(inflate(ENGINE_TEXT).toString(), options).runInThisContext();
+  // `TextDecoder` is twice as fast as a `Buffer`'s `toString`.
+  new Script(new TextDecoder().decode(inflate(ENGINE_TEXT)), options).runInThisContext();
 }
 
 function runPlain(script: ScriptName): void {
