@@ -79,6 +79,24 @@ testOurs("e2e: the frequent commands load no module of Node.js", (ours) =>
   }));
 
 testOurs(
+  "e2e: an agent starts without node:module, which loads 50 other modules",
+  (ours) =>
+    withAgents(async (start) => {
+      const directory = await Deno.makeTempDir();
+      const agent = await start({
+        binary: ours,
+        name: "lean",
+        host: "127.0.71.7",
+        args: ["-encrypt=AAAAAAAAAAAAAAAAAAAAAA==", `-snapshot=${directory}/snapshot`, "-event-handler=true"],
+        env: { DENO_LOG_LAZY_LOAD: "1" },
+      });
+      await agent.signal("SIGTERM");
+      ok(!agent.output.includes("node:module"), agent.output);
+      await Deno.remove(directory, { recursive: true });
+    }),
+);
+
+testOurs(
   "e2e: if its output pipe is closed, a command exits with 141, as after SIGPIPE",
   async (ours) => {
     const script = (command: string) => `exec 4> >(:); wait $!; ${command} >&4; echo $?`;

@@ -10,7 +10,7 @@ import { BRIEF_COMMANDS } from "../../../lib/cli/sets/brief.ts";
 import { CLIENT_COMMANDS } from "../../../lib/cli/sets/client.ts";
 import { ENGINE_COMMANDS } from "../../../lib/cli/sets/engine.ts";
 import { writeDashboard } from "./dashboard.ts";
-import { ENTRY, type ScriptName } from "./file_names.ts";
+import { ENGINE_START, ENTRY, type ScriptName } from "./file_names.ts";
 import { bundleParts, unsupportedDeno } from "./parts.ts";
 import { BuildError } from "./run.ts";
 
@@ -30,8 +30,9 @@ const BRIEF_ON_DEMAND = /\/spare_threads-\d+\.js$/;
 
 /**
  * JavaScript code that defines `require` for the built-in modules of Node.js. In a script, `require` is not defined.
+ * It prefers the modules that entries/start_engine.ts has imported, and also replaces `process.getBuiltinModule`.
  */
-const REQUIRE = "const require=(name)=>process.getBuiltinModule(name);";
+const REQUIRE = "const require=(name)=>globalThis.importedModules?.[name]??process.getBuiltinModule(name);";
 /** How `deno bundle` defines `require`. Deno 2.9 renames the import, but Deno 2.4 does not. */
 export const MODULE_REQUIRE =
   /import \{ (?:createRequire as )?(\w+) \} from "node:module";\nvar __require = \1\(import\.meta\.url\);\n/;
@@ -44,7 +45,7 @@ const SCRIPT_REQUIRE = "var __require = require;\n";
 const PACKAGE_PATH = /"[^"\n]*\/npm\/[^"\/\n]+\/([^"\n]+)"\(/g;
 
 /**
- * Writes the scripts, the file that starts them, and the dashboard into `directory`.
+ * Writes the scripts, the modules that start them, and the dashboard into `directory`.
  *
  * @param root the project's directory.
  * @param directory the directory for the scripts. It must be empty, or not exist yet.
@@ -63,7 +64,8 @@ export async function bundle(root: string, directory: string): Promise<void> {
       const text = await scriptOf(parts, `${script}.js`, script === "brief" ? BRIEF_ON_DEMAND : undefined);
       await Deno.writeTextFile(`${directory}/${script}.js`, text);
     }
-    await Deno.writeTextFile(`${directory}/${ENTRY}`, await startText(root));
+    await Deno.writeTextFile(`${directory}/${ENTRY}`, await moduleOf(root, "start.ts"));
+    await Deno.writeTextFile(`${directory}/${ENGINE_START}`, await moduleOf(root, "start_engine.ts"));
   } finally {
     await stop();
   }
@@ -99,6 +101,7 @@ export async function scriptOf(directory: string, name: string, onDemand?: RegEx
     minify: true,
     legalComments: "none",
     banner: { js: REQUIRE },
+    define: { "process.getBuiltinModule": "require" },
     footer: { js: `//# sourceURL=${name}` },
     bundle: true,
     write: false,
@@ -128,17 +131,19 @@ function loadingOnly(kept: RegExp): Plugin {
   };
 }
 
-async function startText(root: string): Promise<string> {
+/** Bundles a file in `entries` that runs a script. */
+async function moduleOf(root: string, file: string): Promise<string> {
   const scripts = Object.entries(SETS).flatMap(([script, set]) =>
     Object.keys(set).map((name) => [name, script])
   );
   const { outputFiles } = await build({
-    entryPoints: [`${root}/${ENTRIES}/start.ts`],
+    entryPoints: [`${root}/${ENTRIES}/${file}`],
     define: { SCRIPT_OF_COMMAND: JSON.stringify(scripts) },
     format: "esm",
     minify: true,
     bundle: true,
     write: false,
+    external: ["node:*"],
   });
   return outputFiles[0]!.text;
 }

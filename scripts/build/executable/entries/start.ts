@@ -5,21 +5,10 @@
  * command. So only the engine, which needs these modules anyway, is compressed and has a code cache.
  */
 import { readInvocation } from "../../../../lib/cli/invocation.ts";
-import { ENGINE_CACHE, ENGINE_TEXT, type ScriptName } from "../file_names.ts";
+import { ENGINE_START, type ScriptName } from "../file_names.ts";
 
 /** The name of each command's script. bundle.ts defines it. */
 declare const SCRIPT_OF_COMMAND: readonly [command: string, script: ScriptName][];
-
-function runEngine(): void {
-  const { Script } = process.getBuiltinModule("node:vm");
-  const { inflateRawSync } = process.getBuiltinModule("node:zlib");
-  // Each file fits in one chunk, so that no chunks need to be joined.
-  const inflate = (name: string) =>
-    inflateRawSync(Deno.readFileSync(`${import.meta.dirname}/${name}`), { chunkSize: 1 << 22 });
-  const options = { filename: "engine.js", cachedData: inflate(ENGINE_CACHE) };
-  // `TextDecoder` is twice as fast as a `Buffer`'s `toString`.
-  new Script(new TextDecoder().decode(inflate(ENGINE_TEXT)), options).runInThisContext();
-}
 
 function runPlain(script: ScriptName): void {
   // Called in this way, `eval` runs the text as a script of its own.
@@ -28,5 +17,5 @@ function runPlain(script: ScriptName): void {
 
 // Each script can print the list of commands.
 const script = new Map(SCRIPT_OF_COMMAND).get(readInvocation(Deno.args).name) ?? "brief";
-if (script === "engine") runEngine();
+if (script === "engine") await import(import.meta.resolve(`./${ENGINE_START}`));
 else runPlain(script);
