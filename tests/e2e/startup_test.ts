@@ -88,13 +88,20 @@ testOurs(
         name: "lean",
         host: "127.0.71.7",
         args: ["-encrypt=AAAAAAAAAAAAAAAAAAAAAA==", `-snapshot=${directory}/snapshot`, "-event-handler=true"],
-        env: { DENO_LOG_LAZY_LOAD: "1" },
+        env: { DENO_LOG_LAZY_LOAD: "1", JOURNAL_STREAM: "1:1" },
       });
       await agent.signal("SIGTERM");
       ok(!agent.output.includes("node:module"), agent.output);
       await Deno.remove(directory, { recursive: true });
     }),
 );
+
+testOurs("e2e: an agent adds priorities only if JOURNAL_STREAM is its own output", async (ours) => {
+  for (const [fd, expected] of [[1, /^<3>==> Unknown profile/], [2, /^==> Unknown profile/]] as const) {
+    const script = `JOURNAL_STREAM=$(stat -L -c %d:%i /proc/$$/fd/${fd}) ${ours} agent -profile=moon`;
+    match((await runCommand("/bin/bash", ["-c", script])).stdout, expected);
+  }
+});
 
 testOurs(
   "e2e: if its output pipe is closed, a command exits with 141, as after SIGPIPE",

@@ -1,4 +1,5 @@
 /** Implements the `Ui` interface on Deno, writing to standard output and standard error. */
+import { attempt } from "../../base/attempt.ts";
 import { BROKEN_PIPE_CODE, DirectOutput, type Output, type SyncWriter } from "./output.ts";
 import type { TerminalSize, Ui } from "../platform.ts";
 import { type AsyncWriter, QueuedOutput } from "./queued_output.ts";
@@ -65,8 +66,9 @@ export class DenoUi implements Ui {
     const stream = Deno.env.get("JOURNAL_STREAM");
     if (stream === undefined) return false;
     // Child processes inherit JOURNAL_STREAM, even if their output is redirected. So check the output itself.
-    const { dev, ino } = process.getBuiltinModule("node:fs").fstatSync(1);
-    return stream === `${dev}:${ino}`;
+    // `fstatSync` would delay the start, because Deno 2.9 has to compile `node:fs` first.
+    const output = attempt(() => Deno.statSync("/proc/self/fd/1"));
+    return output !== undefined && stream === `${output.dev}:${output.ino}`;
   }
 
   get size(): TerminalSize | undefined {
