@@ -1,6 +1,7 @@
 /** Tests each row of "Whom an agent contacts" in cluster.md by counting the traffic at a former member's address. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { startMember } from "../../lib/library/member.ts";
+import { SIM_EPOCH_MS } from "../../lib/sim/sim_clock.ts";
 import { SimDisk } from "../../lib/sim/sim_storage.ts";
 import { SimWorld } from "../../lib/sim/sim_world.ts";
 import { Machine } from "../../lib/testing/machine.ts";
@@ -239,7 +240,7 @@ for (const [guard, options] of Object.entries(GUARDS)) {
   });
 }
 
-for (const line of ["", "# failed-at: n0 99999999999999\n", "# failed-at: n0 yesterday\n"]) {
+for (const line of ["", "# failed-at: n0 600000\n", "# failed-at: n0 yesterday\n"]) {
   Deno.test(`contacts: a failure with the time ${JSON.stringify(line)} is dated once`, async () => {
     const site = await afterFailure(2);
     const lines = new TextEncoder().encode(`not-alive: n0\n# failed: n0 ${site.seedHost.host}\n${line}`);
@@ -249,6 +250,63 @@ for (const line of ["", "# failed-at: n0 99999999999999\n", "# failed-at: n0 yes
     deepEqual(await site.trafficAtSeed(), SILENCE);
   });
 }
+
+Deno.test("contacts: a failure with a time in the future is searched for until reconnect_timeout", async () => {
+  const site = await afterFailure(2);
+  const line = new TextEncoder().encode("# failed-at: n0 99999999999999\n");
+  await outage(site, 60 * MINUTE, () => site.others[0].disks.get(SNAPSHOT_PATH).write(line));
+  ok(await isContacted(site));
+  await site.pass(3 * MINUTE);
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+  await outage(site, 0);
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+});
+
+/** Restarts the first of the other hosts with its clock set back. */
+async function bootBehind(site, behindMs) {
+  await outage(site, 0);
+  site.others[0].process.wallSkewMs = -behindMs;
+  await site.pass(10_000);
+}
+
+for (const [when, behindMs] of [["in 1970", SIM_EPOCH_MS], ["a month behind", 30 * 24 * 60 * MINUTE]]) {
+  Deno.test(`contacts: a boot with the clock ${when} does not change when a failure expires`, async () => {
+    const site = await afterFailure(2);
+    await bootBehind(site, behindMs);
+    await outage(site, 2.5 * MINUTE);
+    ok(await isContacted(site));
+    deepEqual(await site.trafficAtSeed(), SILENCE);
+  });
+}
+
+Deno.test("contacts: a failure in the snapshot expires even if the clock is never set", async () => {
+  const site = await joinedByHand(2);
+  site.others[0].process.wallSkewMs = -SIM_EPOCH_MS;
+  await site.fail(site.seedHost);
+  await site.pass(3 * MINUTE);
+  await bootBehind(site, SIM_EPOCH_MS);
+  ok(await isContacted(site));
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+});
+
+for (const [guard, options] of [["no key", {}], ["a key", GUARDS.key]]) {
+  Deno.test(`contacts: with ${guard}, the search lasts for the longest timeout by tag`, async () => {
+    const byTag = { "role=pod": "10s", "role=db": "5m" };
+    const timeouts = { reconnect_timeout: "20s", reconnect_timeout_by_tag: byTag, tags: { role: "db" } };
+    const site = await afterFailure(2, { ...options, ...timeouts });
+    await outage(site, 0);
+    await site.pass(3 * MINUTE);
+    ok(await isContacted(site));
+    await site.pass(5_000);
+    deepEqual(await site.trafficAtSeed(), SILENCE);
+  });
+}
+
+Deno.test("contacts: a shorter timeout by tag does not shorten the search", async () => {
+  const site = await afterFailure(2, { reconnect_timeout_by_tag: { "role=pod": "10s" } });
+  await outage(site, MINUTE);
+  ok(await isContacted(site));
+});
 
 Deno.test("contacts: setting the clock after a boot does not expire a failure", async () => {
   const site = await afterFailure(2);

@@ -23,7 +23,8 @@ const ROTATING_MAX = 4;
 
 /**
  * How long to search:
- * - `full`: until `reconnect_timeout` while there is no peer, and for {@linkcode ADDRESS_SEARCH_MS} after the first peer
+ * - `full`: until the longest `reconnect_timeout` while there is no peer, and for {@linkcode ADDRESS_SEARCH_MS} after the
+ *   first peer
  * - `untilPeer`: until the first peer
  * - `none`: not at all. Serf still makes its single attempt at startup
  */

@@ -10,6 +10,12 @@ import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { Snapshot } from "./snapshot.ts";
 
+/**
+ * A clock that shows an earlier date has not been set, as on a host without a battery that boots in 1970 or 2000. No
+ * version recorded failure times before this date.
+ */
+const CLOCK_SET_MS = Date.UTC(2025, 0);
+
 export class MissingMembers {
   readonly #engine: SerfEngine;
   readonly #snapshot: Snapshot;
@@ -21,19 +27,27 @@ export class MissingMembers {
     this.#snapshot = snapshot;
   }
 
-  /** Gives the current time to each failure whose time is missing or in the future, so that it can expire. */
+  /**
+   * Gives the current time to each failure whose time is missing or came from an unset clock. A time in the future is
+   * kept, because the present clock is more likely to be the wrong one.
+   */
   start(): void {
     const { clock } = this.#engine;
     const { failed, failedAtMs } = this.#snapshot.state;
     this.#wallOffsetMs = clock.wallMs() - clock.nowMs();
+    const earliestMs = clock.wallMs() < CLOCK_SET_MS ? 0 : CLOCK_SET_MS;
     for (const name of failed.keys()) {
-      if ((failedAtMs.get(name) ?? Infinity) > clock.wallMs()) this.#snapshot.stampFailure(name);
+      if ((failedAtMs.get(name) ?? -1) < earliestMs) this.#snapshot.stampFailure(name);
     }
   }
 
-  /** How long a missing member is worth searching for while this node has no peers. */
+  /**
+   * How long a missing member is worth searching for while this node has no peers. The snapshot has no tags, so this is
+   * the longest timeout that any member can have.
+   */
   get timeoutMs(): number {
-    return this.#engine.options.reconnectTimeoutMs;
+    const { reconnectTimeoutMs, reconnectTimeoutByTag } = this.#engine.options;
+    return Math.max(reconnectTimeoutMs, ...reconnectTimeoutByTag.map(({ timeoutMs }) => timeoutMs));
   }
 
   /** Lists the members that were alive before the failed ones. In each group, the newest entry comes first. */
@@ -47,8 +61,8 @@ export class MissingMembers {
   }
 
   /**
-   * Forgets the missing members that failed more than `reconnect_timeout` ago, because they may be in another cluster by
-   * now. With a key or label, contacting them is safe, so they don't expire.
+   * Forgets the missing members that failed more than {@linkcode timeoutMs} ago, because they may be in another cluster
+   * by now. With a key or label, contacting them is safe, so they don't expire.
    * @returns their names.
    */
   forgetExpired(): string[] {
