@@ -218,6 +218,8 @@ export interface Storage {
    * @param done called once, possibly synchronously. A stalled disk can delay it indefinitely.
    */
   write(mode: WriteMode, bytes: Uint8Array, done: (error?: StorageError) => void): void;
+  /** Registers the function to call when the file was deleted, and must be written again. */
+  onDeleted?(rewrite: () => void): void;
   /** Closes the file. The last write must have finished. Idempotent. */
   close(): void;
 }

@@ -28,8 +28,8 @@ type Synced = (error?: StorageError) => void;
  * Appends a record for each change of the state, and replaces the file when it is too long or outdated. One write runs at
  * a time. The records that arrive meanwhile go into the next one.
  *
- * A file is outdated when records are missing in it: a write has failed, or more records have waited for a slow disk than
- * memory should hold. Nothing is appended to such a file, whose last line can be incomplete.
+ * A file is outdated when records are missing in it: a write has failed, the file was deleted, or more records have
+ * waited for a slow disk than memory should hold. Nothing is appended to such a file, whose last line can be incomplete.
  */
 export class StateFile {
   readonly #clock: Clock;
@@ -57,6 +57,11 @@ export class StateFile {
     this.#storage = storage;
     this.#owner = owner;
     this.#fileBytes = storage.size;
+    storage.onDeleted?.(() => {
+      if (this.#isClosed) return;
+      this.outdate();
+      this.#continue();
+    });
   }
 
   /** Makes the next write replace the file, for example because a crash has damaged it. */

@@ -83,8 +83,8 @@ export class EventHandlers {
   readonly #queues = new Map<string, ScriptQueue>();
   // One entry for each configured script that has run at least once.
   readonly #scriptStats = new Map<string, ScriptStats>();
-  // The runs in progress. At most `parallel` per script.
-  readonly #runs = new Set<Promise<void>>();
+  // The runs in progress, with their start times. At most `parallel` per script.
+  readonly #runs = new Map<Promise<void>, number>();
   #nextSequence = 0;
   #isSerialRunning = false;
   #isClosed = false;
@@ -309,9 +309,14 @@ export class EventHandlers {
     return this.#runs.size;
   }
 
+  /** True if a script is running that started less than `ageMs` ago. */
+  hasRunYoungerThan(ageMs: number): boolean {
+    return [...this.#runs.values()].some((startMs) => this.#platform.clock.nowMs() - startMs < ageMs);
+  }
+
   /** Resolves when all running scripts have exited. Does not wait for scripts that start after the call. */
   async ended(): Promise<void> {
-    await Promise.all(this.#runs);
+    await Promise.all(this.#runs.keys());
   }
 
   #describe(): Record<string, string> {
@@ -400,7 +405,7 @@ export class EventHandlers {
 
   #launch(run: ScriptRun, queue: ScriptQueue): void {
     const ended = this.#run(run, queue).finally(() => this.#runs.delete(ended));
-    this.#runs.add(ended);
+    this.#runs.set(ended, this.#platform.clock.nowMs());
   }
 
   async #run(run: ScriptRun, queue: ScriptQueue): Promise<void> {

@@ -191,6 +191,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
     answerWithoutHandlers(peerCalls);
     this.#retained = new RetainedValues(serf, peerCalls, platform, logger, retainedStorage);
     this.#joins = new MemberJoins(serf, join, platform, logger);
+    disk.deleted.start(() => serf.state === "alive");
   }
 
   /** Returns all known members, including this one and any that failed or left in the last 24 hours. */

@@ -3,6 +3,7 @@
  */
 import { createPorts } from "./deno_ports.ts";
 import { FaultHook } from "./faults.ts";
+import { fromThisDirectory } from "./files/working_directory.ts";
 import { connect, listen } from "./net/deno_tcp.ts";
 import { LIBRARY_STREAMS_MAX } from "../base/transport_limits.ts";
 import type { Platform } from "./platform.ts";
@@ -13,7 +14,13 @@ export function createLibraryPlatform():
   & Pick<Platform, "bindGossip"> {
   const faults = new FaultHook();
   const clock = new SystemClock(faults);
-  const ports = createPorts(clock, faults, () => Promise.resolve(LIBRARY_STREAMS_MAX));
+  const ports: ReturnType<typeof createPorts> = {
+    ...createPorts(clock, faults, () => Promise.resolve(LIBRARY_STREAMS_MAX)),
+    async openStorage(path, options) {
+      const currentPath = fromThisDirectory();
+      return (await import("./files/deno_storage.ts")).openDenoStorage(path, options, faults, currentPath);
+    },
+  };
   if ("listenDatagram" in Deno) return ports;
   // Deno has UDP only with --unstable-net. `node:dgram` works without, but costs more for each packet. Files and TCP stay
   // Deno's own: in Deno 2.9, `node:fs` waits for the disk, and `node:net` accepts nothing after a lack of descriptors.

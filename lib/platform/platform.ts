@@ -5,16 +5,16 @@
  */
 import type { Address } from "../base/address.ts";
 import type { ServiceSockets, StreamConnection, StreamListener } from "./net/service_sockets.ts";
-import type { Clock, Random, Storage, TransportSink } from "../base/ports.ts";
+import type { Clock, Random, TransportSink } from "../base/ports.ts";
 import type { TransportCounters } from "../base/transport_counters.ts";
 import type { FileInput, FilePorts } from "./files/file_ports.ts";
-import type { Files, StorageOptions } from "./files/files.ts";
+import type { Files, OpenedStorage, StorageOptions } from "./files/files.ts";
 import type { ChannelTransport } from "./net/channel.ts";
 import type { ClientStream, TlsOptions } from "./net/client_stream.ts";
 import type { Ui } from "./terminal/ui.ts";
 
 export type { DiskEntry, DiskRoom, FileCrypto, FileDisk, FileInput, FilePorts } from "./files/file_ports.ts";
-export type { FileFacts, Files, NewFile, StorageOptions } from "./files/files.ts";
+export type { FileFacts, Files, MissingPart, NewFile, StorageOptions } from "./files/files.ts";
 export type { Channel, ChannelTransport, FlowControl } from "./net/channel.ts";
 export type { ClientStream } from "./net/client_stream.ts";
 export type { TerminalSize, Ui } from "./terminal/ui.ts";
@@ -305,7 +305,7 @@ export interface Platform {
    * Opens or creates the file of a snapshot or a history, and reads it.
    * @throws {StorageError} `open PATH: permission denied`.
    */
-  openStorage(path: string, options?: StorageOptions): Promise<Storage>;
+  openStorage(path: string, options?: StorageOptions): Promise<OpenedStorage>;
   /** For the files that travel with a rollout. */
   filePorts(): Promise<FilePorts>;
   /** Opens a file of `-file`. @param path `-` means standard input. @throws {Error} `open PATH: no such file or directory`. */

@@ -10,6 +10,7 @@ import { wallMsAt } from "../base/wall_time.ts";
 import { type FailedWrite, SLOW_WRITE_MS, type SlowWrite, STANDARD_OUTPUT } from "../report/slow_write.ts";
 import { durationText } from "../base/human_text.ts";
 import type { Platform, StorageOptions } from "../platform/platform.ts";
+import { DeletedFiles } from "./deleted_files.ts";
 import { waitAtMost } from "./timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { StorageError } from "../base/errors.ts";
@@ -27,6 +28,7 @@ const LOG_PER_SECOND = 1 / 60;
  * writes. Each map has at most one entry for each file.
  */
 export class DiskWatch {
+  readonly deleted: DeletedFiles;
   readonly #platform: Pick<Platform, "clock" | "openStorage">;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -47,14 +49,17 @@ export class DiskWatch {
     this.#clock = platform.clock;
     this.#logger = logger;
     this.#lines = new LogLimiter(platform.clock, logger, LOG_BURST, LOG_PER_SECOND);
+    this.deleted = new DeletedFiles(platform.clock, logger);
   }
 
   /** Like {@linkcode Platform.openStorage}, and watches the writes. */
   async open(path: string, options?: StorageOptions): Promise<Storage> {
-    const storage = await this.#platform.openStorage(path, options).catch((error) => {
+    const mayRecreate = () => this.deleted.mayRecreate();
+    const storage = await this.#platform.openStorage(path, { ...options, mayRecreate }).catch((error) => {
       this.#onResult(path, error, true);
       throw error;
     });
+    const findMissing = storage.findMissing?.bind(storage);
     return {
       path,
       size: storage.size,
@@ -66,7 +71,11 @@ export class DiskWatch {
           end(() => done(error));
         });
       },
-      close: () => storage.close(),
+      onDeleted: (rewrite) => findMissing && this.deleted.add(path, { findMissing, rewrite }),
+      close: () => {
+        this.deleted.remove(path);
+        storage.close();
+      },
     };
   }
 
@@ -114,10 +123,17 @@ export class DiskWatch {
   }
 
   failedWrites(): FailedWrite[] {
-    return Array.from(
-      this.#failed.values(),
-      (write) => ({ ...write, atMs: wallMsAt(this.#clock, write.atMs) }),
-    );
+    const writes = new Map(this.#failed);
+    // Appending to these files still succeeds, but nobody will read them again.
+    for (const path of this.deleted.withoutDirectory) {
+      writes.set(path, {
+        path,
+        error: "no such file or directory",
+        atMs: this.#clock.nowMs(),
+        isUnused: false,
+      });
+    }
+    return Array.from(writes.values(), (write) => ({ ...write, atMs: wallMsAt(this.#clock, write.atMs) }));
   }
 
   /**
@@ -125,6 +141,7 @@ export class DiskWatch {
    * first: the system can keep a process until its disk answers.
    */
   finish(): Promise<void> {
+    this.deleted.stop();
     this.#finished ??= this.#beganMs.size === 0 ? Promise.resolve() : this.#wait();
     return this.#finished;
   }

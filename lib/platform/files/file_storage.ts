@@ -2,14 +2,16 @@
 import { attempt } from "../../base/attempt.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { StorageError } from "../../base/errors.ts";
-import { type Storage, STORAGE_BYTES_MAX, type WriteMode } from "../../base/ports.ts";
+import { STORAGE_BYTES_MAX, type WriteMode } from "../../base/ports.ts";
 import { FaultHook } from "../faults.ts";
 import { systemErrorText } from "../go_errors.ts";
 import type { Disk, OpenFile } from "./disk.ts";
 import {
   createFile,
+  directoryOf,
   followLinks,
   giveToOwner,
+  isAbsent,
   lstatOrUndefined,
   openNamed,
   PERMISSION_BITS,
@@ -17,7 +19,7 @@ import {
   replaceFile,
   writeAll,
 } from "./file_writing.ts";
-import type { StorageOptions } from "./files.ts";
+import type { MissingPart, OpenedStorage, StorageOptions } from "./files.ts";
 
 const CREATED_MODE = 0o644;
 
@@ -31,14 +33,15 @@ const opened = new Set<FileStorage>();
  * The new file has the old file's permissions, except those that the umask forbids. If the agent is root, the file keeps its
  * owner, so that this user's agent can still open it.
  */
-export class FileStorage implements Storage {
+export class FileStorage implements OpenedStorage {
   readonly path: string;
   size = 0;
   readonly #disk: Disk;
   readonly #options: StorageOptions;
   readonly #faults: FaultHook;
-  /** Returns the path with symbolic links resolved. */
-  readonly #target: () => string;
+  readonly #currentPath: (path: string) => string;
+  /** The path with symbolic links resolved. */
+  #target: string;
   #file: OpenFile | undefined = undefined;
   #content: Uint8Array = NO_BYTES;
   /** Resolves after the callback of the write in progress. */
@@ -60,7 +63,7 @@ export class FileStorage implements Storage {
     // A program can close a member and start the next one at once, while the first still writes its last lines.
     for (const other of opened) while (other.path === path && other.#writing) await other.#writing;
     const target = await orStorageError("open", path, () => followLinks(disk, path));
-    const storage = new FileStorage(disk, path, options, faults, () => currentPath(target));
+    const storage = new FileStorage(disk, path, options, faults, currentPath, target);
     try {
       await storage.#load();
     } catch (error) {
@@ -80,12 +83,14 @@ export class FileStorage implements Storage {
     path: string,
     options: StorageOptions,
     faults: FaultHook,
-    target: () => string,
+    currentPath: (path: string) => string,
+    target: string,
   ) {
     this.path = path;
     this.#disk = disk;
     this.#options = options;
     this.#faults = faults;
+    this.#currentPath = currentPath;
     this.#target = target;
   }
 
@@ -104,6 +109,10 @@ export class FileStorage implements Storage {
     this.#writing = work.then(() => end(), end).catch((error) => this.#faults.report(error));
   }
 
+  async findMissing(): Promise<MissingPart | undefined> {
+    return (await this.#findGap())?.missing;
+  }
+
   close(): void {
     opened.delete(this);
     this.#closeFile();
@@ -120,7 +129,7 @@ export class FileStorage implements Storage {
 
   async #open(): Promise<OpenFile> {
     const disk = this.#disk;
-    const target = this.#target();
+    const target = this.#currentPath(this.#target);
     this.#file = await orStorageError("open", this.path, async () => {
       const present = await lstatOrUndefined(disk, target);
       if (present === undefined) return await createFile(disk, target, this.#options.mode ?? CREATED_MODE);
@@ -143,24 +152,47 @@ export class FileStorage implements Storage {
     if (isSynced) await orStorageError("sync", this.path, () => file.sync());
   }
 
+  /** Resolves the links again, because the deleted file may have been one of them. */
+  async #findGap(): Promise<{ missing: MissingPart; target: string } | undefined> {
+    const disk = this.#disk;
+    const path = this.#currentPath(this.path);
+    if ((await lstatOrUndefined(disk, path))?.isFile) return undefined;
+    const target = await followLinks(disk, path).catch(() => undefined);
+    if (target === undefined || !await isAbsent(disk, target)) return undefined;
+    return { missing: await isAbsent(disk, directoryOf(disk, target)) ? "directory" : "file", target };
+  }
+
   async #replace(bytes: Uint8Array): Promise<void> {
     const disk = this.#disk;
-    const target = this.#target();
+    const gap = await this.#findGap();
+    if (gap?.missing === "file") {
+      if (!this.#mayRecreate()) return;
+      this.#target = gap.target;
+    }
+    const target = this.#currentPath(this.#target);
     const temporary = `${target}.compact`;
     // Windows cannot replace an open file. If the replacement fails, the next write opens the file again.
     if (disk.build.os === "windows") this.#closeFile();
     const file = await orStorageError("open", temporary, async () => {
       // An interrupted write may have left this file.
       await removeQuietly(disk, temporary);
-      const old = await lstatOrUndefined(disk, target);
+      // A deleted file is still open, and still has its mode and owner.
+      const old = await lstatOrUndefined(disk, target) ?? await this.#file?.stat().catch(() => undefined);
       const mode = (old?.mode ?? this.#options.mode ?? CREATED_MODE) & PERMISSION_BITS;
       return await replaceFile(disk, target, temporary, bytes, mode, async (created, file) => {
         this.#lock(file);
         if (old !== undefined) await giveToOwner(disk, temporary, created, old);
+      }, async () => {
+        // In `serf leave; rm snapshot*`, the files are deleted just as the agent writes them for the last time.
+        if (!this.#mayRecreate() && await isAbsent(disk, target)) throw new Error("the file was deleted");
       });
     });
     this.#closeFile();
     this.#file = file;
+  }
+
+  #mayRecreate(): boolean {
+    return this.#options.mayRecreate?.() ?? true;
   }
 
   #closeFile(): void {

@@ -41,7 +41,10 @@ export async function followLinks(disk: Disk, path: string): Promise<string> {
   };
   const target = await follow(path);
   if (foreign.length === 0) return target;
-  const owners = [await lstatOrUndefined(disk, target), await lstatOrUndefined(disk, directoryOf(target))];
+  const owners = [
+    await lstatOrUndefined(disk, target),
+    await lstatOrUndefined(disk, directoryOf(disk, target)),
+  ];
   const stray = foreign.find(({ uid }) => owners.some((owner) => owner?.uid !== uid));
   if (stray === undefined) return target;
   throw new Error(
@@ -104,6 +107,7 @@ export async function giveToOwner(
  * Writes `temporary` and renames it to `target`.
  *
  * @param prepare receives the new file while it is empty, and throws if it must not replace the old one.
+ * @param confirm called directly before the rename, and throws if the rename must not happen.
  * @returns the new file, open for reading and appending. On failure, `target` is unchanged and `temporary` is removed.
  */
 export async function replaceFile(
@@ -113,12 +117,14 @@ export async function replaceFile(
   bytes: Uint8Array,
   mode: number,
   prepare: (created: FileInfo, file: OpenFile) => void | Promise<void>,
+  confirm?: () => Promise<void>,
 ): Promise<OpenFile> {
   const file = await createFile(disk, temporary, mode);
   try {
     await prepare(await file.stat(), file);
     await writeAll(file, bytes);
     await file.sync();
+    await confirm?.();
     await disk.rename(temporary, target);
   } catch (error) {
     file.close();
@@ -152,6 +158,12 @@ export function lstatOrUndefined(disk: Disk, path: string): Promise<FileInfo | u
   return disk.lstat(path).catch(ignore);
 }
 
+/** True if nothing has this name. False after any other error, such as a missing permission. */
+export function isAbsent(disk: Disk, path: string): Promise<boolean> {
+  // Deno's errors have the name, and those of Node.js the code.
+  return disk.lstat(path).then(() => false, (error) => error.name === "NotFound" || error.code === "ENOENT");
+}
+
 /** Removes a file if it exists and this user may remove it. */
 export function removeQuietly(disk: Disk, path: string): Promise<void> {
   return disk.remove(path).catch(ignore);
@@ -177,7 +189,7 @@ export async function fill(
 
 /** Makes a rename survive a power failure. Systems that cannot open a directory do not need this. */
 async function syncDirectory(disk: Disk, target: string): Promise<void> {
-  const directory = await disk.open(directoryOf(target), { read: true });
+  const directory = await disk.open(directoryOf(disk, target), { read: true });
   try {
     await directory.sync();
   } finally {
@@ -187,8 +199,8 @@ async function syncDirectory(disk: Disk, target: string): Promise<void> {
 
 function ignore(): undefined {}
 
-/** The directory of a file. On Windows, no caller needs the result. */
-function directoryOf(path: string): string {
-  const slash = path.lastIndexOf("/");
+/** The directory of a file. */
+export function directoryOf(disk: Disk, path: string): string {
+  const slash = Math.max(path.lastIndexOf("/"), disk.build.os === "windows" ? path.lastIndexOf("\\") : -1);
   return slash < 0 ? "." : path.slice(0, slash) || "/";
 }

@@ -1,4 +1,5 @@
 /** Interfaces for reading and writing small files, such as config files. */
+import type { Storage } from "../../base/ports.ts";
 
 export interface FileFacts {
   readonly isDirectory: boolean;
@@ -14,6 +15,19 @@ export interface StorageOptions {
   readonly isExclusive?: boolean;
   /** The permissions of a new file. @default 0o644 */
   readonly mode?: number;
+  /** Asked when the file to replace was deleted. If false, the replacement does nothing. By default, it creates the file. */
+  readonly mayRecreate?: () => boolean;
+}
+
+/** What was deleted: only a file, or its directory too. */
+export type MissingPart = "file" | "directory";
+
+export interface OpenedStorage extends Storage {
+  /**
+   * Checks whether the next start would find a file at this path. Never rejects. Simulated disks omit this method.
+   * @returns undefined if there is a file, even a different one, or if the system cannot tell.
+   */
+  findMissing?(): Promise<MissingPart | undefined>;
 }
 
 /** A file for {@linkcode Files.create}. */

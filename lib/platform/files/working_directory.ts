@@ -15,6 +15,20 @@ export function fromStartDirectory(path: string): string {
   return hasLeft && path !== "" && !path.startsWith("/") ? `${START}/${path}` : path;
 }
 
+/** Like {@linkcode fromStartDirectory}, but also if the process is still in that directory after it was deleted. */
+export function fromStartPath(path: string): string {
+  const isDeleted = !path.startsWith("/") && START !== "/" && attempt(Deno.cwd) === undefined;
+  return isDeleted ? `${START}/${path}` : fromStartDirectory(path);
+}
+
+/** Returns a function that resolves paths from the present directory, even after the program has changed to another one. */
+export function fromThisDirectory(): (path: string) => string {
+  const here = attempt(Deno.cwd);
+  const rooted = Deno.build.os === "windows" ? /^(?:[/\\]|[a-z]:)/i : /^\//;
+  return (path) =>
+    here === undefined || rooted.test(path) || attempt(Deno.cwd) === here ? path : `${here}/${path}`;
+}
+
 /** Returns the path from the root directory, without `.` and `..`. */
 export function absolutePath(path: string): string {
   // Commands pass the path of the RPC socket, and would start much later with a module of Node.js.

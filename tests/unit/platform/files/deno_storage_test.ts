@@ -1,6 +1,8 @@
-import { equal, ok, rejects } from "../../../support/assert.ts";
+import { deepEqual, equal, match, ok, rejects } from "../../../support/assert.ts";
 import { StorageError } from "../../../../lib/base/errors.ts";
 import { openDenoStorage } from "../../../../lib/platform/files/deno_storage.ts";
+import { FileStorage } from "../../../../lib/platform/files/file_storage.ts";
+import { nodeDisk } from "../../../../lib/platform/node/node_disk.ts";
 import { write } from "../../../contract/storage_contract.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -125,6 +127,128 @@ Deno.test("A replacement of a storage creates a file that was removed meanwhile"
     await write(storage, "append", bytes("more\n"));
     storage.close();
     equal(Deno.readTextFileSync(path), "new\nmore\n");
+  }));
+
+for (const [runtime, disk] of [["Deno", Deno], ["Node.js", nodeDisk]] as const) {
+  Deno.test(`On ${runtime}, a storage tells a deleted file from a deleted directory and from another file`, () =>
+    withDirectory(async (directory) => {
+      const path = `${directory}/state/snapshot`;
+      Deno.mkdirSync(`${directory}/state`);
+      const storage = await FileStorage.open(disk, path);
+      const found = [await storage.findMissing()];
+      for (
+        const change of [
+          () => Deno.renameSync(path, `${directory}/backup`),
+          () => Deno.writeTextFileSync(path, "restored"),
+          () => Deno.removeSync(`${directory}/state`, { recursive: true }),
+          () => Deno.writeTextFileSync(`${directory}/state`, "not a directory"),
+          () => (Deno.removeSync(`${directory}/state`), Deno.symlinkSync("state", `${directory}/state`)),
+        ]
+      ) {
+        change();
+        found.push(await storage.findMissing());
+      }
+      storage.close();
+      deepEqual(found, [undefined, "file", undefined, "directory", undefined, undefined]);
+    }));
+}
+
+Deno.test("A deleted file is recreated only with permission, with its mode, and never with its directory", () =>
+  withDirectory(async (directory) => {
+    const path = `${directory}/state/snapshot`;
+    let mayRecreate = false;
+    Deno.mkdirSync(`${directory}/state`);
+    const storage = await openDenoStorage(path, { mayRecreate: () => mayRecreate });
+    await write(storage, "replace", bytes("present\n"));
+    equal(Deno.readTextFileSync(path), "present\n");
+    Deno.chmodSync(path, 0o600);
+    Deno.removeSync(path);
+    for (const mode of ["replace", "sync"] as const) await write(storage, mode, bytes("lost\n"));
+    deepEqual([...Deno.readDirSync(`${directory}/state`)], []);
+    mayRecreate = true;
+    await write(storage, "replace", bytes("new\n"));
+    deepEqual([Deno.readTextFileSync(path), modeOf(path)], ["new\n", 0o600]);
+    Deno.removeSync(`${directory}/state`, { recursive: true });
+    for (mayRecreate of [true, false]) {
+      match(await fault(() => write(storage, "replace", bytes("new\n"))), /no such file or directory$/);
+    }
+    storage.close();
+    deepEqual([...Deno.readDirSync(directory)], []);
+  }));
+
+Deno.test("A file that is deleted during its last replacement stays deleted", () =>
+  withDirectory(async (directory) => {
+    const path = `${directory}/snapshot`;
+    const open = (name, options) => {
+      if (name.endsWith(".compact")) Deno.removeSync(path);
+      return nodeDisk.open(name, options);
+    };
+    const storage = await FileStorage.open({ ...nodeDisk, open }, path, { mayRecreate: () => false });
+    match(await fault(() => write(storage, "replace", bytes("last\n"))), /the file was deleted$/);
+    storage.close();
+    deepEqual([...Deno.readDirSync(directory)], []);
+  }));
+
+Deno.test("After a symbolic link or its target is deleted, the file returns where the next start looks", () =>
+  withDirectory(async (directory) => {
+    const [link, target] = [`${directory}/snapshot`, `${directory}/target`];
+    Deno.symlinkSync("target", link);
+    const storage = await openDenoStorage(link);
+    equal(await storage.findMissing!(), undefined);
+    for (const deleted of [target, link]) {
+      Deno.removeSync(deleted);
+      equal(await storage.findMissing!(), "file");
+      await write(storage, "replace", bytes(deleted));
+      deepEqual([Deno.readTextFileSync(link), Deno.lstatSync(link).isSymlink], [deleted, deleted === target]);
+    }
+    storage.close();
+    equal(Deno.readTextFileSync(target), target);
+  }));
+
+Deno.test("On Windows, a path with backslashes has a directory too", () =>
+  withDirectory(async (directory) => {
+    const slashed = (path: string) => path.replaceAll("\\", "/");
+    const disk = {
+      ...nodeDisk,
+      build: { os: "windows" },
+      lstat: (path) => nodeDisk.lstat(slashed(path)),
+      open: (path, options) => nodeDisk.open(slashed(path), options),
+    };
+    Deno.mkdirSync(`${directory}/state`);
+    const storage = await FileStorage.open(disk, `${directory}\\state\\snapshot`);
+    Deno.removeSync(`${directory}/state/snapshot`);
+    equal(await storage.findMissing(), "file");
+    Deno.removeSync(`${directory}/state`);
+    equal(await storage.findMissing(), "directory");
+    storage.close();
+  }));
+
+Deno.test("A relative path stays in its directory if a program leaves that, or the agent's is deleted", () =>
+  withDirectory(async (directory) => {
+    const url = (file: string) => JSON.stringify(import.meta.resolve(`../../../../lib/platform/${file}.ts`));
+    const program = `
+      const agent = await (await import(${url("files/deno_storage")})).openDenoStorage("agent");
+      const library = await (await import(${
+      url("deno_library")
+    })).createLibraryPlatform().openStorage("member");
+      const here = Deno.cwd();
+      Deno.chdir("..");
+      console.log(await library.findMissing());
+      Deno.chdir(here);
+      Deno.removeSync(here, { recursive: true });
+      console.log(await agent.findMissing(), await library.findMissing());`;
+    Deno.mkdirSync(`${directory}/start`);
+    const options = {
+      args: ["eval", "--no-config", program],
+      cwd: `${directory}/start`,
+      env: { NO_COLOR: "1" },
+    };
+    const { stdout, stderr } = await new Deno.Command(Deno.execPath(), options).output();
+    equal(
+      new TextDecoder().decode(stdout),
+      "undefined\ndirectory directory\n",
+      new TextDecoder().decode(stderr),
+    );
   }));
 
 Deno.test("A new storage has the requested mode, also after a replacement", () =>
