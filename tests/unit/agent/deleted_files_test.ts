@@ -54,8 +54,7 @@ class Host extends FakePlatform {
   }
 }
 
-async function create(flags: CommandLine = {}) {
-  const host = new Host();
+async function create(flags: CommandLine = {}, host = new Host()) {
   const paths = { snapshotPath: "/s", historyPath: "/h" };
   const settings = readSettings({ nodeName: "a", bind: "10.1.0.1", ...paths, ...flags }, host, () => {});
   const logger = new AgentLogger(host.clock, LogLevel.warn, (line) => host.lines.push(line));
@@ -134,6 +133,7 @@ Deno.test("On a full disk, a deleted snapshot is reported, and written when ther
 
 async function withRunningHandler() {
   const { agent, host } = await create({ eventHandlers: ["user=purge"] });
+  await host.pass(30);
   agent.userEvent("purge", null, false);
   await host.pass(5);
   equal(host.scripts.length, 1);
@@ -182,23 +182,26 @@ Deno.test("A stalled disk has one lookup at a time, and leaves no timer after sh
     const { promise, resolve } = Promise.withResolvers<void>();
     if (stalls === "lookups") host.lookupStall = promise;
     else host.disks.get("/s")!.stall();
+    host.delete(["/s"]);
     await host.pass(100);
-    equal(host.lookups, stalls === "lookups" ? 1 : 2 * FILES.length);
+    if (stalls === "lookups") equal(host.lookups, 1);
     agent.shutdown();
     await inTime(host, agent.disk.finish());
     resolve();
     await settle();
-    equal(host.clock.armedCount, 0, stalls);
+    host.lookups = 0;
+    await host.pass(60);
+    deepEqual([host.lookups, host.clock.armedCount], [0, 0], stalls);
   }
 });
 
-Deno.test("A file that is not a snapshot is not watched", async () => {
+Deno.test("A file that was not a snapshot is not written again, but the history is", async () => {
   const host = new Host();
   (await host.openStorage("/s")).write("append", new TextEncoder().encode("other text\n"), () => {});
-  await inTime(host, startMember({ name: "a", bind: "10.1.0.1", snapshot: "/s", log: () => {} }, host));
-  host.delete(["/s"]);
-  await host.pass(60);
-  deepEqual([host.lookups, host.text("/s")], [0, ""]);
+  await create({}, host);
+  host.delete(["/s", "/h"]);
+  await host.pass(59);
+  deepEqual([...host.missing.keys()], ["/s"]);
 });
 
 Deno.test("A member of the library writes its deleted snapshot again, but not when it leaves", async () => {

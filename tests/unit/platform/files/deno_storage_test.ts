@@ -2,6 +2,8 @@ import { deepEqual, equal, match, ok, rejects } from "../../../support/assert.ts
 import { StorageError } from "../../../../lib/base/errors.ts";
 import { openDenoStorage } from "../../../../lib/platform/files/deno_storage.ts";
 import { FileStorage } from "../../../../lib/platform/files/file_storage.ts";
+import { fromStartPath, fromThisDirectory } from "../../../../lib/platform/files/working_directory.ts";
+import { createLibraryPlatform } from "../../../../lib/platform/deno_library.ts";
 import { nodeDisk } from "../../../../lib/platform/node/node_disk.ts";
 import { write } from "../../../contract/storage_contract.ts";
 
@@ -218,38 +220,54 @@ Deno.test("On Windows, a path with backslashes has a directory too", () =>
     const storage = await FileStorage.open(disk, `${directory}\\state\\snapshot`);
     Deno.removeSync(`${directory}/state/snapshot`);
     equal(await storage.findMissing(), "file");
+    Object.assign(disk, { rename: (from, to) => nodeDisk.rename(slashed(from), slashed(to)) });
+    await write(storage, "replace", bytes("new\n"));
+    Deno.removeSync(`${directory}/state/snapshot`);
     Deno.removeSync(`${directory}/state`);
     equal(await storage.findMissing(), "directory");
     storage.close();
   }));
 
-Deno.test("A relative path stays in its directory if a program leaves that, or the agent's is deleted", () =>
-  withDirectory(async (directory) => {
-    const url = (file: string) => JSON.stringify(import.meta.resolve(`../../../../lib/platform/${file}.ts`));
-    const program = `
-      const agent = await (await import(${url("files/deno_storage")})).openDenoStorage("agent");
-      const library = await (await import(${
-      url("deno_library")
-    })).createLibraryPlatform().openStorage("member");
-      const here = Deno.cwd();
-      Deno.chdir("..");
-      console.log(await library.findMissing());
-      Deno.chdir(here);
-      Deno.removeSync(here, { recursive: true });
-      console.log(await agent.findMissing(), await library.findMissing());`;
-    Deno.mkdirSync(`${directory}/start`);
-    const options = {
-      args: ["eval", "--no-config", program],
-      cwd: `${directory}/start`,
-      env: { NO_COLOR: "1" },
-    };
-    const { stdout, stderr } = await new Deno.Command(Deno.execPath(), options).output();
-    equal(
-      new TextDecoder().decode(stdout),
-      "undefined\ndirectory directory\n",
-      new TextDecoder().decode(stderr),
-    );
+/** Pretends that the working directory changes. `undefined` is a deleted one. */
+async function withCwd(run: (change: (directory: string | undefined) => void) => unknown): Promise<void> {
+  const { cwd } = Deno;
+  try {
+    await run((directory) => Deno.cwd = () => directory ?? ok(false));
+  } finally {
+    Deno.cwd = cwd;
+  }
+}
+
+Deno.test("A relative path keeps its place after the agent's working directory is deleted", () =>
+  withCwd((change) => {
+    const start = Deno.cwd();
+    equal(fromStartPath("state/"), "state/");
+    change(undefined);
+    deepEqual(["state/", "/state"].map(fromStartPath), [`${start}/state/`, "/state"]);
   }));
+
+Deno.test("The library's relative path keeps its place after the program changes its directory", () =>
+  withDirectory((directory) =>
+    withCwd(async (change) => {
+      change(undefined);
+      const unknown = fromThisDirectory();
+      change(directory);
+      const known = fromThisDirectory();
+      equal(known("a/b"), "a/b");
+      const opening = createLibraryPlatform().openStorage("relative.snapshot");
+      change("/elsewhere");
+      deepEqual([known("a/b"), known("/a"), known("c:"), unknown("a")], [
+        `${directory}/a/b`,
+        "/a",
+        `${directory}/c:`,
+        "a",
+      ]);
+      const storage = await opening;
+      equal(await storage.findMissing!(), undefined);
+      storage.close();
+      ok(Deno.statSync(`${directory}/relative.snapshot`).isFile);
+    })
+  ));
 
 Deno.test("A new storage has the requested mode, also after a replacement", () =>
   withDirectory(async (directory) => {
