@@ -1,4 +1,4 @@
-import { deepEqual, equal } from "../../../support/assert.ts";
+import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { type Logger, LogLevel } from "../../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
@@ -75,7 +75,8 @@ Deno.test("Rejoiner tries each member once before it ends", () => {
 });
 
 Deno.test("Rejoiner skips the local node, and logs when no member is left", () => {
-  const { rejoiner, lines, tried, answer } = setUp(["me", "a"]);
+  const { rejoiner, lines, tried, learn, answer } = setUp(["me", "a"]);
+  learn("me");
   rejoiner.start();
   answer(false);
   deepEqual(tried, ["10.0.0.2:7946"]);
@@ -96,14 +97,18 @@ Deno.test("Rejoiner logs no failure if another member has joined the local node 
 });
 
 Deno.test("Rejoiner skips members at the address of the local node, for example under its previous name", () => {
-  const { rejoiner, tried, learn } = setUp(
-    ["old-name", "a"],
-    1,
-    (i) => i === 0 ? "127.0.0.1:7946" : "10.0.0.2:7946",
-  );
+  const { ip, port } = makeNode("me");
+  const own = Address.fromBytes(ip, port)!;
+  const addresses = [`${own}`, `${own.host}:1`, `10.9.9.9:${port}`];
+  const { clock, rejoiner, tried, learn } = setUp(["old-name", "a", "b"], 1, (i) => addresses[i]!);
   learn("me");
   rejoiner.start();
-  deepEqual(tried, ["10.0.0.2:7946"]);
+  clock.runFor(5_000);
+  deepEqual(tried.sort(), addresses.slice(1).sort());
+  deepEqual(rejoiner.remembered.map(({ name, address }) => `${name} ${address}`).sort(), [
+    `a ${addresses[1]}`,
+    `b ${addresses[2]}`,
+  ]);
 });
 
 Deno.test("Rejoiner logs nothing if the snapshot has no members", () => {
@@ -112,11 +117,34 @@ Deno.test("Rejoiner logs nothing if the snapshot has no members", () => {
   deepEqual(lines, []);
 });
 
+Deno.test("Rejoiner settles at once if the snapshot has no other member", () => {
+  for (const names of [[], ["me"], ["me", "a"]]) {
+    const { rejoiner } = setUp(names);
+    let settled = 0;
+    deepEqual(rejoiner.remembered, []);
+    deepEqual([rejoiner.start(() => settled++), settled], names.includes("a") ? [true, 0] : [false, 1]);
+  }
+});
+
+Deno.test("Rejoiner settles at its first join, or when its last attempt has failed", () => {
+  for (const isJoined of [true, false]) {
+    const { clock, rejoiner, answer } = setUp(["a", "b"]);
+    let settled = 0;
+    rejoiner.start(() => settled++);
+    clock.runFor(5_000);
+    answer(isJoined);
+    equal(settled, isJoined ? 1 : 0);
+    answer(false);
+    ok(settled > 0);
+  }
+});
+
 Deno.test("Rejoiner.stop() ends the rejoin, also during an attempt", () => {
-  const { rejoiner, lines, tried, answer } = setUp(["a", "b"]);
+  const { clock, rejoiner, lines, tried, answer } = setUp(["a", "b"]);
   rejoiner.start();
   rejoiner.stop();
-  answer(false);
+  equal(clock.armedCount, 0);
+  answer(true);
   equal(tried.length, 1);
   equal(lines.length, 1);
 });

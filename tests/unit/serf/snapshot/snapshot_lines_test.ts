@@ -2,9 +2,11 @@ import { fc } from "../../../support/property.ts";
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import {
+  addressIn,
   aliveLine,
   compactText,
   isRecordable,
+  isSnapshot,
   replaySnapshot,
   type SnapshotState,
 } from "../../../../lib/serf/snapshot/snapshot_lines.ts";
@@ -14,14 +16,14 @@ function replay(text: string | Uint8Array, rejoinAfterLeave = false) {
   const warnings: string[] = [];
   let leaves = 0;
   const bytes = typeof text === "string" ? encodeText(text) : text;
-  const { state, isClean } = replaySnapshot(bytes, {
+  const { state, isClean, hasLeft } = replaySnapshot(bytes, {
     rejoinAfterLeave,
     warn: (line) => warnings.push(line),
     onLeave: () => leaves++,
   });
   const alive = [...state.alive].map(([name, address]) => `${name}=${address}`);
   const clocks = [state.clock, state.eventClock, state.queryClock];
-  return { alive, clocks, warnings, leaves, isClean, state };
+  return { alive, clocks, warnings, leaves, isClean, hasLeft, state };
 }
 
 Deno.test("replaySnapshot() reads every kind of line", () => {
@@ -43,6 +45,42 @@ Deno.test("replaySnapshot() ignores all lines before a leave", () => {
   const ignored = replay(`${text}leave\n`, true);
   deepEqual([ignored.alive, ignored.clocks, ignored.leaves], [["a=10.0.0.1:7946"], [8n, 5n, 6n], 2]);
   deepEqual(replay("clock: 7\nleave \nleaves\n").clocks, [7n, 0n, 0n]);
+});
+
+Deno.test("A node counts as having left until the snapshot lists two members again", () => {
+  const lines = ["alive: a 10.0.0.1:1\n", "leave\n", "alive: a 10.0.0.1:1\n", "alive: b 10.0.0.2:1\n"];
+  const hasLeft = (rejoins: boolean) =>
+    lines.map((_, i) => replay(lines.slice(0, i + 1).join(""), rejoins).hasLeft);
+  deepEqual(hasLeft(false), [false, true, true, false]);
+  deepEqual(hasLeft(true), [false, false, false, false]);
+  equal(String(addressIn(encodeText("bogus\nalive: a 10.0.0.1:1\nleave\n"), "a")), "10.0.0.1:1");
+});
+
+Deno.test("replaySnapshot() ignores comment lines that are malformed or don't fit the member's status", () => {
+  const listed = "alive: a 10.0.0.1:1\n# failed: f 10.0.0.2:1\n";
+  const ignored = [
+    ...["self: f", "abandoned: f", "failed: a 10.0.0.1:1", "failed: g", "failed: g host:1"],
+    ...["failed-at: a 5", "failed-at: f 5x", "failed-at: f 1234567890123456", "failed-at: f"],
+  ];
+  for (const line of ignored) {
+    const { state, warnings } = replay(`${listed}# ${line}\n`);
+    deepEqual([state, warnings], [replay(listed).state, []], line);
+  }
+});
+
+Deno.test("replaySnapshot() continues after an empty first line, and after lines that only resemble entries", () => {
+  const lines = ["", "alive: 1.2.3.4:5", "alive: x 1.2.3.4", "not-alivex", "clock7"];
+  const { alive, clocks, warnings } = replay(`${lines.join("\n")}\nevent-clock: ${"0".repeat(30)}7\n`);
+  deepEqual([alive, clocks], [[], [0n, 7n, 0n]]);
+  deepEqual(
+    warnings.map((text) => text.split(" ")[0]),
+    "Unrecognized Failed Failed Unrecognized Unrecognized".split(" "),
+  );
+});
+
+Deno.test("isSnapshot() accepts the start of an entry only where a crash can have cut it", () => {
+  const texts = ["alive: x", "alive: x\0\n", "alive: x\n", "al\n", "alibi"];
+  deepEqual(texts.map((text) => isSnapshot(encodeText(text))), [true, true, false, false, false]);
 });
 
 Deno.test("replaySnapshot() reports malformed lines with HashiCorp's texts, and continues", () => {

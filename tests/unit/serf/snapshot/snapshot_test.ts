@@ -1,13 +1,13 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { NO_METRICS } from "../../../../lib/base/metrics.ts";
-import { type Logger, LogLevel } from "../../../../lib/base/ports.ts";
+import { type Logger, LogLevel, STORAGE_BYTES_MAX } from "../../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { NOT_A_SNAPSHOT } from "../../../../lib/report/report.ts";
 import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 import type { ListedMember, MemberEventType } from "../../../../lib/serf/members/member.ts";
 import { Snapshot } from "../../../../lib/serf/snapshot/snapshot.ts";
-import { SimClock } from "../../../../lib/sim/sim_clock.ts";
+import { SIM_EPOCH_MS, SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SimProcess } from "../../../../lib/sim/sim_process.ts";
 import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
 import { makeEngine } from "../../../support/fakes/serf_parts.ts";
@@ -36,7 +36,10 @@ class World {
       enabled: () => true,
       log: (level, text) => void (level >= LogLevel.warn && this.lines.push(text)),
     };
-    const metrics = { ...NO_METRICS, sample: (name: string) => void this.samples.push(name) };
+    const metrics = {
+      ...NO_METRICS,
+      sample: (name: string, ms: number) => void this.samples.push(`${name} ${ms}`),
+    };
     const engine = makeEngine({
       ports: { clock: this.process, logger, metrics },
       options: { rejoinAfterLeave },
@@ -103,6 +106,69 @@ Deno.test("Snapshot records joins, leaves, failures and reaps of alive members, 
       "not-alive: b c\nalive: d 10.0.0.0:7946\nalive: e 10.0.0.1:7946\nnot-alive: d\nnot-alive: e\n",
   );
   deepEqual(world.start().alive, ["a"]);
+});
+
+Deno.test("A compacted snapshot has only the latest entry of each member, and marks the node's own", () => {
+  const world = new World().start();
+  world.member("member-join", "me", "back", "failed", "left", "abandoned");
+  world.snapshot.abandon("abandoned");
+  world.snapshot.abandon("back");
+  world.member("member-failed", "back", "failed");
+  world.member("member-leave", "left");
+  world.member("member-join", "back");
+  world.clock.runFor(1_000);
+  const appended = world.text;
+  world.disk.failsToSync = true;
+  world.snapshot.leave();
+  world.disk.repair();
+  world.snapshot.stop();
+  equal(
+    world.text,
+    "alive: me 10.0.0.0:7946\nalive: abandoned 10.0.0.4:7946\nalive: back 10.0.0.0:7946\n" +
+      "clock: 0\nevent-clock: 0\nquery-clock: 0\n# failed: failed 10.0.0.1:7946\n" +
+      `# failed-at: failed ${SIM_EPOCH_MS}\n# self: me\n# abandoned: abandoned\nleave\n`,
+  );
+  deepEqual(new World(appended).start().snapshot.state, world.snapshot.state);
+});
+
+Deno.test("Snapshot syncs its first entry at once, and later ones not", () => {
+  const world = new World().start();
+  world.member("member-leave", "unknown");
+  equal(world.disk.syncs, 0);
+  world.memberClock.witness(3n);
+  world.member("member-join", "a");
+  equal(world.disk.syncedBytes, world.text.length);
+  ok(world.text.endsWith("alive: a 10.0.0.0:7946\nclock: 3\n"));
+  world.member("member-join", "b");
+  equal(world.disk.syncs, 1);
+});
+
+Deno.test("Snapshot records a member without a valid address only as not alive", () => {
+  const world = new World().start();
+  const members = [{ name: "odd", ip: new Uint8Array(3), port: 7946 }];
+  for (const type of ["member-join", "member-failed"]) world.snapshot.onMemberEvent({ type, members });
+  world.snapshot.stop();
+  equal(world.text, "not-alive: odd\n");
+});
+
+Deno.test("Snapshot changes no member after a leave, so -rejoin finds them all", () => {
+  const world = new World().start();
+  world.member("member-join", "a", "b");
+  world.snapshot.forget("unlisted");
+  world.snapshot.leave();
+  world.snapshot.forget("a");
+  world.snapshot.abandon("b");
+  world.snapshot.stop();
+  equal(world.text, "alive: a 10.0.0.0:7946\nalive: b 10.0.0.1:7946\nleave\n");
+});
+
+Deno.test("Snapshot records a leave at once, even while it is waiting to retry a write", () => {
+  const world = new World().start();
+  world.disk.failsToWrite = true;
+  world.member("member-join", "a");
+  world.disk.repair();
+  world.snapshot.leave();
+  ok(world.text.endsWith("leave\n"));
 });
 
 Deno.test("Snapshot records the last Lamport times of events, queries and member changes", () => {
@@ -250,11 +316,12 @@ Deno.test("Snapshot: a file that cannot be compacted continues to grow, with at 
 
 Deno.test("Snapshot replaces a file with an incomplete last line before it appends", () => {
   const world = new World("alive: a 10.0.0.1:7946\nalive: b 10.0.0.2:79").start();
+  world.clock.runFor(1_000);
   world.member("member-join", "c");
   world.snapshot.stop();
   deepEqual(world.lines, []);
   ok(!world.text.includes("alive: b"));
-  deepEqual(world.samples, ["serf.snapshot.compact", "serf.snapshot.appendLine"]);
+  deepEqual(world.samples, ["serf.snapshot.compact 0", "serf.snapshot.appendLine 0"]);
   deepEqual(world.start().alive, ["a", "c"]);
 });
 
@@ -276,17 +343,37 @@ Deno.test("Snapshot.stop() leaves no armed timer", () => {
   const world = new World().start();
   for (const name of ["a", "b"]) world.member("member-join", name);
   equal(world.process.armedCount, 1);
+  world.memberClock.witness(5n);
   world.snapshot.stop();
   equal(world.process.armedCount, 0);
   world.memberClock.witness(9n);
   equal(world.process.armedCount, 0);
 });
 
+Deno.test("Snapshot records nothing after it has stopped, even if its last write is still waiting", () => {
+  const world = new World().start();
+  world.disk.stall();
+  world.member("member-join", "a");
+  world.snapshot.stop();
+  world.member("member-join", "late");
+  // The waiting append fails, so the whole file is written.
+  world.disk.tornAt = 0.5;
+  world.disk.resume();
+  deepEqual(world.start().alive, ["a"]);
+});
+
+Deno.test("Snapshot writes no negative time when the membership clock wraps around", () => {
+  const world = new World("clock: 7\n").start();
+  for (const time of [2n ** 63n, 2n ** 64n - 1n]) world.memberClock.witness(time);
+  world.snapshot.stop();
+  equal(world.text, "clock: 7\n");
+});
+
 Deno.test("Snapshot: names with newlines are not recorded", () => {
   const world = new World().start();
-  world.member("member-join", "evil\nleave", "good");
+  world.member("member-join", "good", "evil\nleave\nx");
   world.snapshot.stop();
-  deepEqual(world.start().alive, ["good"]);
+  equal(world.text, "alive: good 10.0.0.0:7946\n");
 });
 
 Deno.test("Snapshot logs the malformed lines of a file at a bounded rate", () => {
@@ -305,6 +392,8 @@ Deno.test("Snapshot does not change a file with other content, and does not log 
     "UTF-16 that begins with a zero": "\0{\0}",
     "video": "\0\0\0\x18ftypmp42\0\0",
     "YAML with a key like an entry": "name: secret\nclock: utc\nalive: true\n",
+    "an entry at the end of a line": "secret to leave\n",
+    "an entry at the start of a line": "leave the secret\n",
     "indented": `${" ".repeat(40)}secret\n`,
     "last line like the start of an entry": "secret\na",
     "longer than a snapshot may be": "secret\n".repeat(50_000),
@@ -325,6 +414,17 @@ Deno.test("Snapshot does not change a file with other content, and does not log 
   }
 });
 
+Deno.test("Snapshot closes a file above 64 MiB, and says that it is too long", () => {
+  for (const size of [STORAGE_BYTES_MAX, STORAGE_BYTES_MAX + 1]) {
+    const world = new World();
+    const storage = Object.assign(world.disk.open(), { size });
+    world.disk.open = () => storage;
+    const isTooLong = size > STORAGE_BYTES_MAX;
+    deepEqual([world.start().snapshot.isUsable, storage.isClosed], [!isTooLong, isTooLong]);
+    equal(world.lines.join().includes("snapshot is too long: the limit is 64 MiB"), isTooLong);
+  }
+});
+
 Deno.test("Snapshot uses an empty file, and one that a crash has cut or zeroed at any place", () => {
   const entries = ["alive: b 10.0.0.1:7946", "not-alive: b", "clock: 1", "event-clock: 1", "query-clock: 1"];
   const damaged = [...entries, "leave", "coordinate: {}", "# a comment"].flatMap((entry) =>
@@ -342,6 +442,8 @@ Deno.test("Snapshot uses an empty file, and one that a crash has cut or zeroed a
       " \r\n",
       "# a comment\n",
       "{}\nclock: 1\n",
+      "{}\nclock: 12\n",
+      '{}\ncoordinate: {"Vec":[]}\n',
       "aliclock: 1\n\0clock: 2\n",
     ]
   ) {
