@@ -45,12 +45,6 @@ import { finished } from "../support/timing.ts";
 import type { HostServices } from "../checks/host_services.ts";
 
 /**
- * If a handler purges the package, the files are deleted first, and the agent is stopped only after the handler exits. So
- * a running handler delays the recreation of deleted files, for at most this long.
- */
-const PURGE_MS = 600_000;
-
-/**
  * A Serf agent. The diagram shows its states and the methods that change them:
  * ```
  * create --> running --leave--> left --shutdown--> finished
@@ -188,7 +182,7 @@ export class Agent {
     metrics.start(() => ({ activities: this.#activities(), queues: this.#queues() }));
     outlet.onBuffered = (event, isBuffered) => this.handlers.onBuffered(event, isBuffered);
     for (const event of this.handlers.restore()) outlet.onEvent(event);
-    disk.deleted.start(() => serf.state === "alive" && !this.handlers.hasRunYoungerThan(PURGE_MS));
+    disk.deleted.start(() => serf.state === "alive" && !this.handlers.mayBePurging);
   }
 
   /**

@@ -27,6 +27,9 @@ const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 const RUN_LINES_BURST = 1_000;
 const RUN_LINES_PER_SECOND = 10;
 
+/** How long a running script delays the recreation of deleted state files. */
+const PURGE_MS = 600_000;
+
 const DROP_TEXTS: Readonly<Record<DroppedRun["cause"], string>> = {
   removed: "a reload has removed the handler",
   ended: "the agent is shutting down",
@@ -309,9 +312,9 @@ export class EventHandlers {
     return this.#runs.size;
   }
 
-  /** True if a script is running that started less than `ageMs` ago. */
-  hasRunYoungerThan(ageMs: number): boolean {
-    return [...this.#runs.values()].some((startMs) => this.#platform.clock.nowMs() - startMs < ageMs);
+  /** True if a script may be purging the package, which deletes the agent's files before it stops the agent. */
+  get mayBePurging(): boolean {
+    return [...this.#runs.values()].some((startMs) => this.#platform.clock.nowMs() - startMs < PURGE_MS);
   }
 
   /** Resolves when all running scripts have exited. Does not wait for scripts that start after the call. */

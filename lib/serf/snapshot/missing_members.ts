@@ -11,10 +11,10 @@ import type { SerfEngine } from "../engine.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /**
- * A clock that shows an earlier date has not been set, as on a host without a battery that boots in 1970 or 2000. No
- * version recorded failure times before this date.
+ * January 1, 2025. No version recorded failure times before this date, so a clock that shows an earlier one has not been
+ * set. For example, a host without a battery boots in 1970 or 2000.
  */
-const CLOCK_SET_MS = Date.UTC(2025, 0);
+const CLOCK_SET_MS = 1_735_689_600_000;
 
 export class MissingMembers {
   readonly #engine: SerfEngine;

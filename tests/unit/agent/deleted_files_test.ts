@@ -177,11 +177,12 @@ Deno.test("A deleted directory is logged once and reported, and the files return
 });
 
 Deno.test("A stalled disk has one lookup at a time, and leaves no timer after shutdown", async () => {
-  for (const stalls of ["lookups", "writes"]) {
+  for (const stalls of ["lookups", "writes", "both"]) {
     const { agent, host } = await create();
     const { promise, resolve } = Promise.withResolvers<void>();
-    if (stalls === "lookups") host.lookupStall = promise;
-    else host.disks.get("/s")!.stall();
+    if (stalls !== "writes") host.lookupStall = promise;
+    if (stalls !== "lookups") host.disks.get("/s")!.stall();
+    agent.userEvent("deploy", null, false);
     host.delete(["/s"]);
     await host.pass(100);
     if (stalls === "lookups") equal(host.lookups, 1);

@@ -2,6 +2,7 @@ import { deepEqual, equal, match, ok, rejects } from "../../../support/assert.ts
 import { StorageError } from "../../../../lib/base/errors.ts";
 import { openDenoStorage } from "../../../../lib/platform/files/deno_storage.ts";
 import { FileStorage } from "../../../../lib/platform/files/file_storage.ts";
+import { directoryOf } from "../../../../lib/platform/files/file_writing.ts";
 import { fromStartPath, fromThisDirectory } from "../../../../lib/platform/files/working_directory.ts";
 import { createLibraryPlatform } from "../../../../lib/platform/deno_library.ts";
 import { nodeDisk } from "../../../../lib/platform/node/node_disk.ts";
@@ -207,6 +208,10 @@ Deno.test("After a symbolic link or its target is deleted, the file returns wher
     equal(Deno.readTextFileSync(target), target);
   }));
 
+Deno.test("Outside Windows, only a slash separates a file from its directory", () => {
+  deepEqual(["snapshot", "state/a\\b"].map((path) => directoryOf(Deno, path)), [".", "state"]);
+});
+
 Deno.test("On Windows, a path with backslashes has a directory too", () =>
   withDirectory(async (directory) => {
     const slashed = (path: string) => path.replaceAll("\\", "/");
@@ -268,6 +273,17 @@ Deno.test("The library's relative path keeps its place after the program changes
       ok(Deno.statSync(`${directory}/relative.snapshot`).isFile);
     })
   ));
+
+Deno.test("On Windows, a path with a drive or a leading separator is not relative", () =>
+  withCwd((change) => {
+    const build = Object.getOwnPropertyDescriptor(Deno, "build")!;
+    change("D:\\app");
+    Object.defineProperty(Deno, "build", { value: { os: "windows" }, configurable: true });
+    const current = fromThisDirectory();
+    Object.defineProperty(Deno, "build", build);
+    change("D:\\");
+    deepEqual(["C:\\s", "\\\\host\\s", "a\\s"].map(current), ["C:\\s", "\\\\host\\s", "D:\\app/a\\s"]);
+  }));
 
 Deno.test("A new storage has the requested mode, also after a replacement", () =>
   withDirectory(async (directory) => {
