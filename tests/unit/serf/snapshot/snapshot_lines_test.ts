@@ -112,6 +112,16 @@ Deno.test("replaySnapshot() accepts Lamport times in decimal digits, up to 2^64-
   }
 });
 
+Deno.test("replaySnapshot() does not convert a very long time, which would delay the startup", () => {
+  const { BigInt } = globalThis;
+  globalThis.BigInt = (text) => (ok(text.length < 100), BigInt(text));
+  try {
+    equal(replay(`clock: ${"9".repeat(1_000)}\n`).warnings.length, 1);
+  } finally {
+    globalThis.BigInt = BigInt;
+  }
+});
+
 Deno.test("replaySnapshot() accepts ports in decimal digits, up to 65535", () => {
   deepEqual(replay("alive: x 1.2.3.4:65535\n").alive, ["x=1.2.3.4:65535"]);
   for (const port of ["65536", "", "0x1", "-1", "1e3", "000001"]) {

@@ -238,6 +238,10 @@ Deno.test("Snapshot compacts a file that is too long, but not if compaction woul
   world.snapshot.stop();
   deepEqual(world.start().alive, ["last"]);
 
+  const many = new World().start();
+  many.member("member-join", ...Array.from({ length: 1000 }, (_, i) => `${"x".repeat(150)}-${i}`));
+  deepEqual([many.text.length > 140_000, many.disk.replacements], [true, 0], "below 256 bytes per member");
+
   const large = new World().start();
   large.member("member-join", ...Array.from({ length: 2000 }, (_, i) => `${"x".repeat(200)}-${i}`));
   large.clock.runFor(1000);
