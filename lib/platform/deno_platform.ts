@@ -61,8 +61,8 @@ export function createPlatform(): Platform {
       collectGarbage(isThorough);
       trimHeap();
     },
-    openMulticast: async (options, onPacket) =>
-      (await import("./net/deno_multicast.ts")).openMulticast(options, onPacket, faults),
+    openMulticast: async (options, listener) =>
+      (await import("./net/deno_multicast.ts")).openMulticast(options, listener, faults),
     onFault: (listener) => faults.listen(listener),
     onStall: (listener) => {
       clock.onStall = listener;

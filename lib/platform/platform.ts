@@ -136,13 +136,21 @@ export interface MulticastOptions {
   readonly groups: readonly string[];
 }
 
+export interface MulticastListener {
+  /** Receives a packet that was sent to a group. `reply` sends bytes to the packet's sender and reports no failures. */
+  onPacket(packet: Uint8Array, reply: (bytes: Uint8Array) => void): void;
+  /** Called when a group cannot be joined on an interface. Not called again while that lasts. */
+  onSkipped(interfaceName: string, group: string, reason: string): void;
+}
+
 /**
  * Sends packets to multicast groups, and receives packets from them. A received packet is valid only during the
  * callback.
  */
 export interface MulticastLink {
   /**
-   * Sends a query to the groups, and receives answers until the returned function is called.
+   * Joins the groups on the host's current interfaces, sends a query to them, and receives answers until the returned
+   * function is called.
    *
    * @param bytes must not change until the query ends.
    * @param onAnswer receives each packet that is sent back, from any sender.
@@ -385,16 +393,10 @@ export interface Platform {
    */
   collectGarbage(isThorough: boolean): void;
   /**
-   * Joins the multicast groups in `options.groups`. Ignores a group that cannot be joined.
-   *
-   * @param onPacket receives the packets that are sent to the groups. `reply` sends bytes to the packet's sender and
-   *   reports no failures.
+   * Joins the multicast groups in `options.groups`, on each interface where that is possible.
    * @throws {Error} `No multicast listeners could be started`.
    */
-  openMulticast(
-    options: MulticastOptions,
-    onPacket: (packet: Uint8Array, reply: (bytes: Uint8Array) => void) => void,
-  ): Promise<MulticastLink>;
+  openMulticast(options: MulticastOptions, listener: MulticastListener): Promise<MulticastLink>;
   /**
    * Calls `listener` each time the process receives the signal `name`. Does nothing if the system has no such signal.
    * A signal that was ignored at startup is delivered too, until its last listener is removed.

@@ -1,4 +1,4 @@
-/** The options for mDNS. mdns_long_test.ts has the discovery itself, whose agents wait only a second for answers. */
+/** The options for mDNS. mdns_long_test.ts has the discovery itself, whose agents wait only 3 s for answers. */
 import { equal } from "../support/assert.ts";
 import { runCommand } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";

@@ -164,12 +164,11 @@ testSizes("the library's `join` is retried by a lone member after its member lef
   ok(await isReached());
 });
 
-testSizes("mDNS contacts an address once, and not again after its member left", async (size) => {
-  const site = await SeededCluster.form(size, () => ({}), { discover: "blue" });
-  // The seed's responder keeps answering after the seed has left.
+/** Gives the hosts a multicast network. Their responders keep answering after a leave or a crash. */
+async function startMdns(site) {
   const responders = [];
-  const openMulticast = (_, respond) => {
-    responders.push(respond);
+  const openMulticast = (_, { onPacket }) => {
+    responders.push(onPacket);
     const query = (bytes, onAnswer) => (responders.forEach((each) => each(bytes, onAnswer)), () => {});
     return Promise.resolve({ query });
   };
@@ -177,10 +176,53 @@ testSizes("mDNS contacts an address once, and not again after its member left", 
     await Mdns.start(agent, agent.serf.memberlist.local, { ...platform, openMulticast });
   }
   await site.pass(5_000);
+}
+
+async function discovered(size, options = {}) {
+  const site = await SeededCluster.form(size, () => ({}), { discover: "blue", ...options });
+  await startMdns(site);
   equal(site.seedHost.agent.members().length, size);
+  return site;
+}
+
+testSizes("mDNS does not contact a member that left, until it is no longer listed", async (size) => {
+  const site = await discovered(size);
   await site.leave(site.seedHost);
   deepEqual(await site.trafficAtSeed(), SILENCE);
+  await prune(site);
+  ok(await isContacted(site));
 });
+
+testSizes(
+  "mDNS leaves a failed member to the reconnect, and joins it after reconnect_timeout",
+  async (size) => {
+    const site = await discovered(size, SHORT);
+    site.unplug(site.seedHost);
+    await site.pass(4 * MINUTE);
+    equal(site.others[0].log.includes("agent.mdns: Failed"), false);
+    await site.pass(4 * MINUTE);
+    equal(site.seedHost.agent.members().length, 1);
+    site.plugIn(site.seedHost);
+    await site.pass(70_000);
+    equal(site.aliveAt(site.seedHost), site.members.map(({ name }) => name).join(" "));
+  },
+);
+
+testSizes("without keep_joining, mDNS repeats an address only while the agent is alone", async (size) => {
+  const site = await discovered(size, { ...SHORT, keep_joining: false });
+  await site.fail(site.seedHost);
+  await site.pass(6 * MINUTE);
+  equal(await isContacted(site), size === 2);
+});
+
+for (const [guard, options] of Object.entries(GUARDS)) {
+  Deno.test(`contacts: mDNS backs off from an agent with another ${guard}`, async () => {
+    const site = await SeededCluster.form(2, () => options, { discover: "blue" });
+    await startMdns(site);
+    await site.pass(20 * MINUTE);
+    for (const { agent } of site.members) equal(agent.serf.memberlist.counters.pushPullsFailed, 4);
+  });
+}
 
 /** Switches off all hosts except the seed, and starts them again. */
 async function outage(site, lengthMs, meanwhile = () => {}) {

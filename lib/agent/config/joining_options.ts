@@ -29,8 +29,8 @@ export const JOINING = {
     { key: "keep_joining", type: "bool", default: true, since: false },
     "If true, the agent keeps looking for new members even after it has joined a cluster. This lets " +
       "separately formed clusters merge. It also keeps searching for the members in its snapshot after a " +
-      "restart. If false, the agent tries its snapshot only once, and retries its join addresses only when it " +
-      "has no live peers.",
+      "restart. If false, the agent tries its snapshot only once, and retries its join addresses and the " +
+      "addresses found by mDNS only when it has no live peers.",
   ),
   retryIntervalMs: option({
     key: "retry_interval",

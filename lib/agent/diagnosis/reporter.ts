@@ -97,7 +97,8 @@ export class Reporter {
   #joined: Join | undefined = undefined;
   /** When the last reload failed (monotonic time), or undefined if it did not fail. */
   #reloadFailedMs: number | undefined = undefined;
-  #hasMet = false;
+  /** True once this agent has had a live peer. */
+  hasMet = false;
   /** True once a join has reached at least one member. */
   hasJoined = false;
   /** Returns the state of the search for the members in the snapshot. */
@@ -171,7 +172,7 @@ export class Reporter {
    * Call this even if the join succeeded, because the agent may have reached only itself.
    */
   onAddressesFailed(failures: readonly JoinFailure[]): void {
-    if (failures.length === 0 || this.#hasMet || !this.#isAlone()) return;
+    if (failures.length === 0 || this.hasMet || !this.#isAlone()) return;
     const error = joinFaultText(new JoinError(failures));
     const addresses = this.#joinFault?.addresses ?? [];
     this.#joinFault = { addresses, atMs: this.#sources.clock.nowMs(), error };
@@ -183,7 +184,7 @@ export class Reporter {
    */
   onEvent({ type }: SerfEvent): void {
     if (type !== "member-join" || this.#isAlone()) return;
-    this.#hasMet = true;
+    this.hasMet = true;
     this.#joinFault = undefined;
   }
 

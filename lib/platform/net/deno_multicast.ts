@@ -5,12 +5,21 @@
 import { attempt } from "../../base/attempt.ts";
 import { splitLabel } from "../address_labels.ts";
 import type { FaultHook } from "../faults.ts";
-import type { MulticastLink, MulticastOptions } from "../platform.ts";
+import { systemErrorText } from "../go_errors.ts";
+import type { MulticastLink, MulticastListener, MulticastOptions } from "../platform.ts";
 import { receivePackets } from "./deno_datagrams.ts";
 import { closeQuietly } from "./stream_io.ts";
 
 /** The largest packet that a local network carries (jumbo frames). */
 const RECEIVE_BYTES = 9_000;
+/**
+ * The maximum number of memberships that are kept for interfaces without an address. A link that is down looks the same
+ * as an interface that was deleted, and a container host deletes interfaces all day.
+ */
+const ABSENT_MAX = 32;
+
+/** The part of the runtime that this file uses. */
+export type MulticastSystem = Pick<typeof Deno, "listenDatagram" | "networkInterfaces">;
 
 /** A network interface with its IPv4 or its IPv6 addresses. */
 interface LocalInterface {
@@ -20,76 +29,92 @@ interface LocalInterface {
   readonly index: number;
 }
 
-/** A socket that has joined a group. */
+/** A socket that has joined one group on one interface. */
 interface Membership {
   readonly socket: Deno.DatagramConn;
-  /**
-   * A query sends one packet on each route: from the address `from` to the group `to`. At most one route for each
-   * address of an interface.
-   */
-  readonly routes: readonly { readonly from: string; readonly to: string }[];
-  /** The zone of link-local addresses, such as `%eth0`. Empty for IPv4. */
-  readonly zone: string;
+  /** See {@linkcode LocalInterface.index}. */
+  readonly index: number;
+  /** A query is sent from the address `from` to the group `to`. */
+  readonly from: string;
+  readonly to: string;
 }
 
-type OnPacket = (packet: Uint8Array, reply: (bytes: Uint8Array) => void) => void;
-
-/** Joins the multicast groups. Ignores a group that cannot be joined. @throws {Error} when no group can be joined. */
+/** Joins the multicast groups on each interface where that is possible. @throws {Error} when there is none. */
 export async function openMulticast(
   options: MulticastOptions,
-  onPacket: OnPacket,
+  listener: MulticastListener,
   faults: FaultHook,
+  system: MulticastSystem = Deno,
 ): Promise<MulticastLink> {
-  const link = new DenoMulticast(options, onPacket, faults);
-  await link.refresh();
+  const link = new DenoMulticast(options, listener, faults, system);
+  await link.refresh().catch((error) => {
+    link.close();
+    throw error;
+  });
   return link;
 }
 
+/**
+ * Each interface has its own socket for each group, because Linux allows only 20 IPv4 memberships per socket, and
+ * because link-local IPv6 addresses are only valid with an interface name.
+ *
+ * An IPv6 socket receives the packets of its interface. An IPv4 socket only holds the membership, and one shared socket
+ * receives for all interfaces. Otherwise, Linux would deliver each packet to every socket, and each would reply.
+ */
 class DenoMulticast implements MulticastLink {
   readonly #options: MulticastOptions;
-  readonly #onPacket: OnPacket;
+  readonly #listener: MulticastListener;
   readonly #faults: FaultHook;
-  #memberships: readonly Membership[] = [];
-  /** The interfaces and addresses for which `#memberships` were opened, as JSON. */
-  #joinedOn = "";
+  readonly #system: MulticastSystem;
+  /** By `GROUP%INTERFACE`. The membership that was renewed most recently comes last. */
+  readonly #memberships = new Map<string, Membership>();
+  /** The keys of the memberships that the last refresh failed to renew. */
+  #skipped: ReadonlySet<string> = new Set();
+  #ipv4Receiver: Deno.DatagramConn | undefined = undefined;
   #isClosed = false;
 
-  constructor(options: MulticastOptions, onPacket: OnPacket, faults: FaultHook) {
+  constructor(
+    options: MulticastOptions,
+    listener: MulticastListener,
+    faults: FaultHook,
+    system: MulticastSystem,
+  ) {
     this.#options = options;
-    this.#onPacket = onPacket;
+    this.#listener = listener;
     this.#faults = faults;
+    this.#system = system;
   }
 
   /**
-   * Joins the groups again if the host's addresses have changed, because a query cannot be sent from a former address.
+   * Renews the memberships on the host's current interfaces. Even an interface that looks unchanged may have been
+   * recreated, and then has none. An interface that is not listed keeps its membership, which works again as soon as the
+   * link is back.
+   * @returns the renewed memberships.
    * @throws {Error} when no group can be joined.
    */
-  async refresh(): Promise<void> {
-    const { interfaceName, port, groups } = this.#options;
-    const all = Deno.networkInterfaces();
-    const wanted = groups.flatMap((group) => {
-      const isV6 = group.includes(":");
-      const interfaces = interfacesOf(all, interfaceName, isV6 ? "IPv6" : "IPv4");
-      // For IPv6, each interface needs its own socket, because link-local addresses are only valid with an interface name.
-      return (isV6 ? interfaces.map((entry) => [entry]) : [interfaces]).map((together) => ({
-        group,
-        together,
-      }));
-    });
-    const joinedOn = JSON.stringify(wanted);
-    if (joinedOn === this.#joinedOn) return;
-    const joined = await Promise.all(wanted.map(({ group, together }) => join(group, port, together)));
-    const memberships = joined.filter((membership) => membership !== undefined);
-    // Keep the old sockets, which may work again once the network is back.
-    if (memberships.length === 0) {
-      this.#joinedOn = "";
-      throw new Error("No multicast listeners could be started");
+  async refresh(): Promise<Membership[]> {
+    const all = this.#system.networkInterfaces();
+    const wanted = this.#options.groups.flatMap((group) =>
+      interfacesOf(all, this.#options.interfaceName, isIpv6(group) ? "IPv6" : "IPv4")
+        .map((local) => ({ key: `${group}%${local.name}`, group, local }))
+    );
+    const renewed: Membership[] = [];
+    const skipped = new Set<string>();
+    for (const { key, group, local } of wanted) {
+      try {
+        renewed.push(await this.#renew(key, group, local));
+      } catch (error) {
+        // It is normal that IPv6 multicast fails on an interface without a link-local address, such as the loopback.
+        if (isIpv6(group) && local.index === 0) continue;
+        skipped.add(key);
+        if (!this.#skipped.has(key)) this.#listener.onSkipped(local.name, group, systemErrorText(error));
+      }
     }
-    this.#closeSockets();
-    this.#memberships = memberships;
-    this.#joinedOn = joinedOn;
-    if (this.#isClosed) return this.#closeSockets();
-    for (const membership of memberships) this.#receive(membership);
+    this.#skipped = skipped;
+    this.#keepNewest(renewed.length + ABSENT_MAX);
+    if (this.#isClosed) this.close();
+    if (renewed.length === 0) throw new Error("No multicast listeners could be started");
+    return renewed;
   }
 
   query(
@@ -99,15 +124,15 @@ class DenoMulticast implements MulticastLink {
   ): () => void {
     const sockets: Deno.DatagramConn[] = [];
     let isOver = false;
-    const send = async ({ from, to }: Membership["routes"][number]) => {
+    const send = async ({ from, to }: Membership) => {
       if (isOver) return;
-      const socket = listen(from, 0);
+      const socket = this.#listen(from, 0);
       sockets.push(socket);
       void receivePackets(socket, RECEIVE_BYTES, (packet) => onAnswer(packet), this.#faults);
       await socket.send(bytes, { transport: "udp", hostname: to, port: this.#options.port });
     };
     this.refresh()
-      .then(() => Promise.any(this.#memberships.flatMap(({ routes }) => routes).map(send)))
+      .then((memberships) => Promise.any(memberships.map(send)))
       .catch((error) => onFailed(error instanceof AggregateError ? error.errors[0] : error));
     return () => {
       isOver = true;
@@ -117,60 +142,117 @@ class DenoMulticast implements MulticastLink {
 
   close(): void {
     this.#isClosed = true;
-    this.#closeSockets();
+    this.#keepNewest(0);
+    if (this.#ipv4Receiver !== undefined) closeQuietly(this.#ipv4Receiver);
   }
 
-  #closeSockets(): void {
-    for (const { socket } of this.#memberships) closeQuietly(socket);
+  #keepNewest(count: number): void {
+    for (const [key, { socket }] of this.#memberships) {
+      if (this.#memberships.size <= count) return;
+      this.#memberships.delete(key);
+      closeQuietly(socket);
+    }
   }
 
-  #receive({ socket, zone }: Membership): void {
+  /**
+   * Closes the old socket first. If a recreated interface has its former index, Linux would otherwise drop the new
+   * membership together with the old one.
+   */
+  async #renew(key: string, group: string, local: LocalInterface): Promise<Membership> {
+    const old = this.#memberships.get(key);
+    if (old !== undefined) closeQuietly(old.socket);
+    this.#memberships.delete(key);
+    // The index is listed only with a link-local address, which disappears while the link is down.
+    const index = local.index || (old?.index ?? 0);
+    const membership = isIpv6(group)
+      ? await this.#joinIpv6(group, local.name, index)
+      : await this.#joinIpv4(group, local.addresses);
+    this.#memberships.set(key, membership);
+    return membership;
+  }
+
+  async #joinIpv6(group: string, name: string, index: number): Promise<Membership> {
+    const to = `${group}%${name}`;
+    const socket = this.#listenToGroup(to, this.#options.port);
+    await closeOnFailure(socket, () => socket.joinMulticastV6(group, index));
+    this.#receive(socket, `%${name}`);
+    return { socket, index, from: "::", to };
+  }
+
+  /** Joins with the first of an interface's addresses that works. */
+  async #joinIpv4(group: string, addresses: readonly string[]): Promise<Membership> {
+    const receiver = this.#ipv4Receiver ??= this.#receive(this.#listenToGroup(group, this.#options.port), "");
+    const socket = this.#listenToGroup(group, 0);
+    const from = await closeOnFailure(socket, () => joinWithFirst(socket, group, addresses));
+    // Systems other than Linux deliver only to a socket that has joined. This fails if it already has.
+    await receiver.joinMulticastV4(group, from).catch(() => {});
+    return { socket, index: 0, from, to: group };
+  }
+
+  /** @param zone the zone of link-local addresses, such as `%eth0`. Empty for IPv4. @returns the socket. */
+  #receive(socket: Deno.DatagramConn, zone: string): Deno.DatagramConn {
     void receivePackets(socket, RECEIVE_BYTES, (packet, from) => {
       // An IPv6 socket can also receive IPv4 packets. Ignore them, because the IPv4 socket receives them, too.
       if (from.hostname.startsWith("::ffff:")) return;
       const hostname = from.hostname.startsWith("fe80:") ? from.hostname + zone : from.hostname;
-      this.#onPacket(packet, (bytes) => {
+      this.#listener.onPacket(packet, (bytes) => {
         socket.send(bytes, { transport: "udp", hostname, port: from.port }).catch(() => {
           // The reply is lost, as any datagram can be.
         });
       });
     }, this.#faults);
+    return socket;
+  }
+
+  /** If possible, the socket is bound to the group's address, so that it receives only multicast packets. */
+  #listenToGroup(group: string, port: number): Deno.DatagramConn {
+    return attempt(() => this.#listen(group, port)) ?? this.#listen(isIpv6(group) ? "::" : "0.0.0.0", port);
+  }
+
+  /**
+   * Opens a UDP socket. Other programs on this host, such as the system's mDNS resolver, can use the same port. The
+   * socket's multicast packets also reach the agents on this host.
+   */
+  #listen(hostname: string, port: number): Deno.DatagramConn {
+    return this.#system.listenDatagram({
+      transport: "udp",
+      hostname,
+      port,
+      reuseAddress: true,
+      loopback: true,
+    });
   }
 }
 
-/**
- * Joins a group with one socket on all of `interfaces`. If possible, the socket is bound to the group's address, so that
- * it receives only multicast packets.
- * @param interfaces exactly one for an IPv6 group.
- */
-async function join(
+function isIpv6(group: string): boolean {
+  return group.includes(":");
+}
+
+async function closeOnFailure<T>(socket: Deno.DatagramConn, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    closeQuietly(socket);
+    throw error;
+  }
+}
+
+/** @returns the address with which the socket has joined. @throws the last error if no address works. */
+async function joinWithFirst(
+  socket: Deno.DatagramConn,
   group: string,
-  port: number,
-  interfaces: readonly LocalInterface[],
-): Promise<Membership | undefined> {
-  const isV6 = group.includes(":");
-  const zone = isV6 ? `%${interfaces[0]!.name}` : "";
-  const to = group + zone;
-  const socket = attempt(() => listen(to, port)) ?? attempt(() => listen(isV6 ? "::" : "0.0.0.0", port));
-  if (socket === undefined) return undefined;
-  const routes: { from: string; to: string }[] = [];
-  for (const { addresses, index } of interfaces) {
-    for (const from of isV6 ? ["::"] : addresses) {
-      const joined = isV6 ? socket.joinMulticastV6(group, index) : socket.joinMulticastV4(group, from);
-      await joined.then(() => routes.push({ from, to }), () => {});
+  addresses: readonly string[],
+): Promise<string> {
+  let failure: unknown;
+  for (const address of addresses) {
+    try {
+      await socket.joinMulticastV4(group, address);
+      return address;
+    } catch (error) {
+      failure = error;
     }
   }
-  if (routes.length > 0) return { socket, routes, zone };
-  closeQuietly(socket);
-  return undefined;
-}
-
-/**
- * Opens a UDP socket. Other programs on this host, such as the system's mDNS resolver, can use the same port. The
- * socket's multicast packets also reach the agents on this host.
- */
-function listen(hostname: string, port: number): Deno.DatagramConn {
-  return Deno.listenDatagram({ transport: "udp", hostname, port, reuseAddress: true, loopback: true });
+  throw failure;
 }
 
 /**

@@ -7,6 +7,8 @@ import { FaultHook } from "../../../../lib/platform/faults.ts";
 /** The loopback interface, so that no packet leaves this machine. */
 const HERE = { interfaceName: LOOPBACK_INTERFACE, groups: ["224.0.0.251"] };
 
+const listenerOf = (onPacket) => ({ onPacket, onSkipped: () => {} });
+
 /** A port that is free at the moment. */
 function freePort(): number {
   const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
@@ -21,10 +23,14 @@ Deno.test(
     const options = { ...HERE, port: freePort() };
     const heard: number[] = [];
     const open = (own: number) =>
-      openMulticast(options, (packet, reply) => {
-        heard.push(packet[0]!);
-        reply(new Uint8Array([packet[0]! + own]));
-      }, new FaultHook());
+      openMulticast(
+        options,
+        listenerOf((packet, reply) => {
+          heard.push(packet[0]!);
+          reply(new Uint8Array([packet[0]! + own]));
+        }),
+        new FaultHook(),
+      );
     const links = [await open(10), await open(20)];
     try {
       const answers: number[] = [];
@@ -49,10 +55,14 @@ Deno.test(
     const faults = new FaultHook();
     const faulty: unknown[] = [];
     faults.listen((error) => faulty.push(error));
-    const link = await openMulticast(options, (packet, reply) => {
-      if (packet[0] === 1) throw new Error("a bug");
-      reply(packet);
-    }, faults);
+    const link = await openMulticast(
+      options,
+      listenerOf((packet, reply) => {
+        if (packet[0] === 1) throw new Error("a bug");
+        reply(packet);
+      }),
+      faults,
+    );
     try {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
       const ends = [1, 2].map((number) => link.query(new Uint8Array([number]), () => resolve(), reject));
@@ -68,7 +78,7 @@ Deno.test(
 
 Deno.test("openMulticast() throws when no group can be joined", async () => {
   const open = (interfaceName: string, groups: string[]) =>
-    openMulticast({ interfaceName, port: freePort(), groups }, () => {}, new FaultHook());
+    openMulticast({ interfaceName, port: freePort(), groups }, listenerOf(() => {}), new FaultHook());
   const message = "No multicast listeners could be started";
   await rejects(open("no-such-interface", ["224.0.0.251", "ff02::fb"]), { message });
   await rejects(open(LOOPBACK_INTERFACE, []), { message });
