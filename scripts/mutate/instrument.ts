@@ -59,21 +59,16 @@ export async function instrument(root: string, targets: Targets, directory: stri
   const sources = new Map(
     [...targets.keys()].map((file) => [file, Deno.readTextFileSync(`${root}/${file}`)]),
   );
-  // Stryker counts lines and columns from 0.
-  const files = Array.from(targets, ([name, ranges]) => ({
-    name,
-    content: sources.get(name)!,
-    mutate: ranges.map(({ first, last }) => ({
-      start: { line: first - 1, column: 0 },
-      end: { line: last - 1, column: Number.MAX_SAFE_INTEGER },
-    })),
-  }));
+  // Stryker's own ranges would skip a mutant that continues beyond the last line, such as a block.
+  const files = Array.from(sources, ([name, content]) => ({ name, content, mutate: true }));
   const result = await new Instrumenter(SILENT).instrument(files, OPTIONS);
   const mutants = result.mutants.filter(({ status }) => status !== "Ignored")
     .map(({ id, fileName: file, location: { start, end }, replacement }) => {
       const original = textBetween(sources.get(file)!, start, end);
+      // Stryker counts lines and columns from 0.
       return { id, file, line: start.line + 1, column: start.column + 1, original, replacement };
-    });
+    })
+    .filter(({ file, line }) => targets.get(file)!.some(({ first, last }) => line >= first && line <= last));
   return { mutants, importMap: await writeCopies(root, result.files, `${directory}/copies`) };
 }
 

@@ -1,6 +1,7 @@
 /** `deno task mutate`, on a small project whose surviving mutants are known. */
 import { dirname } from "node:path";
 import { run } from "../../../scripts/build/executable/run.ts";
+import { instrument } from "../../../scripts/mutate/instrument.ts";
 import { testMutants } from "../../../scripts/mutate/mutation_run.ts";
 import { describeSurvivor, summarize } from "../../../scripts/mutate/report.ts";
 import { changedLines, namedLines } from "../../../scripts/mutate/targets.ts";
@@ -103,4 +104,11 @@ Deno.test("mutate selects the lines that were named, or that changed since a com
       ["lib/new.ts", [{ first: 1, last: Number.MAX_SAFE_INTEGER }]],
     ]);
     await rejects(changedLines(root, "typo", ["lib"]), /git diff failed: .*typo/);
+  }));
+
+Deno.test("mutate selects a mutant by its first line, even if it continues on other lines", () =>
+  inProject(async (root, directory) => {
+    await Deno.writeTextFile(`${root}/lib/limit.ts`, "f(1 + 1);\nlet a = 1 +\n  2;\nlet b = 3 + 4;\n");
+    const { mutants } = await instrument(root, await namedLines(root, ["lib/limit.ts:2"]), directory);
+    deepEqual(mutants.map(({ original, replacement }) => [original, replacement]), [["1 +\n  2", "1 - 2"]]);
   }));
