@@ -36,3 +36,21 @@ Deno.test("AccessTokens.replace() withdraws tokens that changed or are gone", ()
   deepEqual(stays(), [false, false, true]);
   equal(calls, 3);
 });
+
+Deno.test("AccessTokens: an agent is open only if it has neither configured nor issued tokens", () => {
+  const issuing = AccessTokens.of("");
+  issuing.issue([ALICE]);
+  const agents = [AccessTokens.of(""), AccessTokens.of("secret"), issuing];
+  deepEqual(agents.map(({ isOpen }) => isOpen), [true, false, false]);
+});
+
+Deno.test("AccessTokens.hasSameTokens() notices a token that was added, removed or changed, but not a new order", () => {
+  const isSame = (...tokens: AccessToken[]) =>
+    new AccessTokens([ALICE, GRAFANA]).hasSameTokens(new AccessTokens(tokens));
+  equal(isSame(GRAFANA, ALICE), true);
+  equal(isSame(ALICE), false);
+  equal(isSame(ALICE, GRAFANA, { name: "bob", role: "write", token: "b-secret" }), false);
+  for (const change of [{ name: "kibana" }, { role: "write" }, { token: "new" }] as const) {
+    equal(isSame(ALICE, { ...GRAFANA, ...change }), false, JSON.stringify(change));
+  }
+});
