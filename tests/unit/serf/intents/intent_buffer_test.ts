@@ -56,3 +56,10 @@ Deno.test("IntentBuffer is bounded, and keeps the newest intents: at least as ma
 Deno.test("IntentBuffer refuses a name that is too long for a member", () => {
   deepEqual([512, 513].map((length) => create().upsert("x".repeat(length), 1n, 0)), [true, false]);
 });
+
+Deno.test("IntentBuffer.size counts old and new intents", () => {
+  const buffer = create();
+  buffer.upsert("old", 1n, 0);
+  buffer.upsert("new", 1n, TIMEOUT_MS + 1);
+  equal(buffer.size, 2);
+});

@@ -1,11 +1,14 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { fc } from "../../../support/property.ts";
+import { decodeLeave } from "../../../../lib/serf/intents/intent_messages.ts";
 import { Intents } from "../../../../lib/serf/intents/intents.ts";
 import { type MemberEvent, MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
+import { encodeMeta } from "../../../../lib/serf/members/tags.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { eventTexts, liveMember, makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
-import { makeEngine } from "../../../support/fakes/serf_parts.ts";
+import { eventTexts, goneNode, liveMember, makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
+import { makeEngine, partsFixture } from "../../../support/fakes/serf_parts.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;
 
@@ -244,4 +247,86 @@ Deno.test("an intent about an unknown node replaces one from before the wrap of 
   equal(f.intents.onLeave(2n ** 64n - 1n, "a", false), true);
   equal(f.intents.onJoin(0n, "a"), true);
   equal(f.buffer.take("a", 0), 0n);
+});
+
+/** The leave messages that wait to be gossiped. */
+function queuedLeaves(f: ReturnType<typeof partsFixture>) {
+  return f.queued().map((message) => decodeLeave(message, 1, message.length));
+}
+
+Deno.test("a leave is repeated for a peer that missed it, but only if the member's last intent was a leave", () => {
+  const f = partsFixture(["alive", "failed", "returned", "left"]);
+  f.nodeEvents.onLeave(goneNode("failed", NodeStatus.dead));
+  for (const name of ["returned", "left"]) {
+    f.intents.onLeave(5n, name, false);
+    f.nodeEvents.onLeave(goneNode(name, NodeStatus.left));
+  }
+  // The member is still listed as left, because its `alive` message has not arrived yet.
+  f.intents.onJoin(6n, "returned");
+  for (const name of ["me", "alive", "failed", "returned", "unknown", "left"]) f.intents.repeatLeave(name);
+  deepEqual(queuedLeaves(f), [{ lTime: 5n, node: "left", prune: false }]);
+});
+
+Deno.test("D.8: a leave from a push/pull is gossiped only for a failed member, and not if one of HashiCorp's agents has failed", () => {
+  const cases = [[failed, left, 1], [alive, left, 0], [failed, failed, 0]] as const;
+  for (const [status, olderStatus, gossiped] of cases) {
+    const f = partsFixture(["a", "older"]);
+    const modernMeta = encodeMeta(new Map(), 5);
+    for (const name of ["me", "a"]) f.nodeEvents.onUpdate(makeNode(name, "127.0.0.1", 7946, modernMeta));
+    f.table.setStatus(f.table.get("a")!, status);
+    f.table.setStatus(f.table.get("older")!, olderStatus);
+    f.intents.onListedLeft(5n, "a");
+    equal(queuedLeaves(f).length, gossiped, `${status} ${olderStatus}`);
+  }
+});
+
+Deno.test("a leave of an unknown node is reported once, and not after a newer join", () => {
+  const f = fixture();
+  const reported: string[] = [];
+  f.engine.onUnknownLeft = (name) => void reported.push(name);
+  f.intents.onJoin(6n, "returned");
+  for (const name of ["left", "left", "returned"]) f.intents.onLeave(5n, name, false);
+  deepEqual(reported, ["left"]);
+});
+
+Deno.test("a member that stays leaving after a leave message is checked on", () => {
+  const f = partsFixture(["a"]);
+  const checked: string[] = [];
+  f.memberlist.repair = ({ reason, about }) => void checked.push(`${reason} ${about.name}`);
+  f.intents.onLeave(5n, "a", false);
+  f.clock.runFor(3_000);
+  deepEqual(checked, ["leaving a"]);
+});
+
+Deno.test("a leaving node gossips a force-leave, even if only one other member is alive", () => {
+  const f = partsFixture(["alive", "failed"]);
+  f.nodeEvents.onLeave(goneNode("failed", NodeStatus.dead));
+  f.engine.state = "leaving";
+  f.intents.onLeave(5n, "me", false);
+  f.intents.announceLeave("failed", false, 1_000, () => {});
+  deepEqual(queuedLeaves(f), [{ lTime: 6n, node: "failed", prune: false }]);
+});
+
+Deno.test("a failed member has 3 s to refute a leave message each time, no matter how many more arrive", () => {
+  const f = partsFixture(["a"]);
+  for (const lTime of [10n, 20n]) {
+    f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+    f.intents.onLeave(lTime, "a", false);
+    f.clock.runFor(2_999);
+    f.intents.onLeave(lTime + 1n, "a", false);
+    equal(f.view()["a"], "failed");
+    f.clock.runFor(1);
+    equal(f.view()["a"], "left");
+    f.nodeEvents.onJoin(makeNode("a"));
+  }
+});
+
+Deno.test("a failed member stays erased if it is pruned while it has time to refute a leave message", () => {
+  const f = fixture();
+  f.add("a", failed);
+  f.intents.onLeave(5n, "a", false);
+  f.intents.onLeave(6n, "a", true);
+  f.clock.runFor(3_000);
+  equal(f.table.get("a"), undefined);
+  deepEqual(eventTexts(f.events), ["member-leave a"]);
 });

@@ -1,4 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
+import { Address } from "../../../../lib/base/address.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { Intents } from "../../../../lib/serf/intents/intents.ts";
 import { Leaver } from "../../../../lib/serf/intents/leaver.ts";
@@ -6,7 +7,8 @@ import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
 import { RecordingLogger } from "../../../support/fakes/serf.ts";
 import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
-function fixture() {
+/** @param rival the address of a running node with the same name. */
+function fixture(rival?: Address) {
   const clock = new SimClock();
   const logger = new RecordingLogger();
   const trace: string[] = [];
@@ -28,7 +30,7 @@ function fixture() {
     pending.intent = done;
   };
   const leaver = new Leaver(engine, intents, { handOver: (done) => done() }, {
-    findRival: (done) => done(undefined),
+    findRival: (done) => done(rival),
   });
   const start = () => leaver.start(() => trace.push("done"));
   return { clock, logger, trace, pending, leaver, start };
@@ -68,4 +70,13 @@ Deno.test("Leaver.stop() ends the pause of a leave", () => {
   f.pending.memberlist!();
   f.leaver.stop();
   equal(f.clock.armedCount, 0);
+});
+
+Deno.test("a leave ends without an announcement, and with a warning, if another node has the same name", () => {
+  const f = fixture(Address.fromHost("127.0.0.9", 7001));
+  f.start();
+  deepEqual(f.trace, ["done"]);
+  deepEqual(f.logger.lines, [
+    "WARN serf: Not announcing the leave, because the node at 127.0.0.9:7001 has the same name",
+  ]);
 });
