@@ -1,6 +1,7 @@
 /** The copies of services in the metadata of a member. */
 import { COPY_STATES, tagsOf } from "../../../lib/base/service_copy.ts";
 import { decodeTags, encodeMeta, readCopies, readNews } from "../../../lib/serf/members/tags.ts";
+import { fromHex, toHex } from "../../golden/sample.ts";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { fc } from "../../support/property.ts";
 
@@ -65,4 +66,50 @@ Deno.test("any bytes after the copies leave them whole", () => {
       deepEqual(news.copies.map(({ state }) => state), ["failing"]);
     }),
   );
+});
+
+Deno.test("D.9: a copy refers to a tag where it can, and the deployment status follows only if there is one", () => {
+  const tags = new Map([["web", "80"]]);
+  const copies = [
+    { service: "web", value: "80", state: "passing", weight: 100 },
+    { service: "web", value: "81", state: "failing", weight: 2 },
+    { service: "db", value: "80", state: "standby", weight: 255 },
+  ] as const;
+  const start = "ff81a3776562a23830" + "03" + "99" + "00c000" + "00a2383111" + "a26462a23830cd07fc";
+  const atWork = [copies[0], { ...copies[1], isAtWork: true }, copies[2]];
+  const cases = [[copies, [], ""], [atWork, [], "9101"], [copies, ["a"], "91a161"], [
+    atWork,
+    ["a"],
+    "9201a161",
+  ]] as const;
+  for (const [copies, failedRuns, status] of cases) {
+    equal(toHex(encodeMeta(tags, 5, copies, failedRuns)), start + status);
+    deepEqual(readNews(fromHex(start + status)), { copies, failedRuns });
+  }
+});
+
+Deno.test("copies come back from a member with more than 128 tags", () => {
+  const keys = Array.from({ length: 130 }, (_, i) => i < 128 ? String.fromCharCode(i) : `\x7f${i}`);
+  const copies = keys.slice(127).map((
+    service,
+  ) => ({ service, value: "", state: "passing", weight: 100 } as const));
+  deepEqual(readCopies(encodeMeta(new Map(keys.map((key) => [key, ""])), 5, copies)), copies);
+});
+
+Deno.test("copies may fill the metadata to its last byte", () => {
+  const copies = [{ service: "a", value: "1", state: "failing", weight: 100 }] as const;
+  const metaWith = (padding: number) => encodeMeta(new Map([["x", "x".repeat(padding)]]), 5, copies);
+  deepEqual([metaWith(498).length, readCopies(metaWith(498))], [512, copies]);
+  deepEqual([metaWith(499).length, readCopies(metaWith(499))], [507, undefined]);
+});
+
+Deno.test("a peer's duplicate copies and failed runs count once, a new state is unknown, and a weight above 255 is malformed", () => {
+  const read = (hex: string) => readNews(fromHex(`ff81a161a131${hex}`));
+  const copy = { service: "a", value: "1", state: "passing", weight: 100 };
+  deepEqual(read("02" + "9600c00000c001" + "92a178a178"), { copies: [copy], failedRuns: ["x"] });
+  deepEqual(read("02" + "9300c000" + "92a178"), { copies: [copy], failedRuns: [] }, "truncated status");
+  deepEqual(read("02" + "9300c0cd07ff")!.copies, [{ ...copy, state: "unknown", weight: 255 }]);
+  equal(read("02" + "9300c0cd0800"), undefined);
+  deepEqual(read("02" + "93a161c000")!.copies, [{ ...copy, value: "" }], "nil without a tag");
+  equal(read("01" + "9300c000"), undefined, "an extension level without services");
 });

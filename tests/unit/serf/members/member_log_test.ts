@@ -1,4 +1,5 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
+import { LogLevel } from "../../../../lib/base/ports.ts";
 import { MemberLog } from "../../../../lib/serf/members/member_log.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../../support/fakes/serf.ts";
@@ -62,4 +63,40 @@ Deno.test("MemberLog writes a bounded number of bytes in a long flood", () => {
     for (const line of logger.take()) chars += line.length;
   }
   ok(chars < 6_000_000, `${chars} characters in an hour`);
+});
+
+Deno.test("MemberLog: a burst is logged a second after its start, and later events do not overtake it", () => {
+  const { clock, logger, log } = create();
+  for (let i = 0; i < 1_000; i++) log.log("EventMemberUpdate", "x");
+  logger.take();
+  log.log("EventMemberFailed", "a");
+  clock.runFor(900);
+  log.log("EventMemberJoin", "a");
+  clock.runFor(100);
+  deepEqual(logger.take(), ["INFO serf: EventMemberFailed: a", "INFO serf: EventMemberJoin: a"]);
+});
+
+Deno.test("MemberLog: a long burst is split into lines of about 4096 characters, which count each event once", () => {
+  for (const times of [1, 2, 5]) {
+    const { logger, log } = create();
+    for (let i = 0; i < 1_000; i++) log.log("EventMemberUpdate", "x");
+    logger.take();
+    for (let i = 1_000; i < 3_000; i++) {
+      for (let j = 0; j < times; j++) log.log("EventMemberJoin", `n${i}`);
+    }
+    const lengths = logger.lines.map(({ length }) => length);
+    ok(lengths.length > 0 && lengths.every((length) => length > 3_000 && length < 4_200), `${lengths}`);
+    log.flush();
+    const counts = logger.lines.join().matchAll(/n\d{4}(?: \((\d+) times\))?/g);
+    equal([...counts].reduce((sum, [, count = 1]) => sum + Number(count), 0), 2_000 * times);
+  }
+});
+
+Deno.test("MemberLog: events that the log level hides do not count toward a burst", () => {
+  const { logger, log } = create();
+  logger.level = LogLevel.warn;
+  for (let i = 0; i < 1_001; i++) log.log("EventMemberUpdate", "x");
+  logger.level = LogLevel.info;
+  log.log("EventMemberJoin", "a", "10.0.0.1");
+  deepEqual(logger.lines, ["INFO serf: EventMemberJoin: a 10.0.0.1"]);
 });

@@ -59,6 +59,7 @@ Deno.test("MemberTable.revision increases exactly with visible changes", () => {
   for (const name of ["a", "b"]) table.add(makeNode(name), alive, 0n);
   const [member, other] = [liveMember(table, "a"), liveMember(table, "b")];
   const before = table.revision;
+  ok(0 < member.revision && member.revision < other.revision);
   table.note(member, { statusTime: 5n });
   table.setStatus(member, alive);
   equal(table.revision, before);
@@ -179,6 +180,24 @@ Deno.test("MemberTable.isAllModern is false while an older member is alive or le
   equal(table.isAllModern, true);
   table.refresh(older, makeNode("b"));
   equal(table.isAllModern, false);
+  const another = table.add(makeNode("c"), leaving, 0n);
+  equal(table.isAllModern, false);
+  table.erase(another);
   table.erase(older);
   equal(table.isAllModern, true);
+});
+
+Deno.test("a member's record has the copies of services that its metadata advertises", () => {
+  const copies = [{ service: "web", value: "80", state: "failing", weight: 100 }] as const;
+  const node = makeNode("a", "127.0.0.1", 7946, encodeMeta(new Map(), 5, copies));
+  deepEqual(new MemberTable(new SimClock()).add(node, alive, 0n).copies, copies);
+});
+
+Deno.test("a member that refutes a leave does not count as having been gone", () => {
+  const clock = new SimClock();
+  const table = new MemberTable(clock);
+  const member = table.add(makeNode("a"), alive, 0n);
+  clock.runFor(100);
+  table.setStatus(member, leaving);
+  equal(table.setStatus(member, alive).goneMs, 0);
 });

@@ -192,3 +192,76 @@ Deno.test("name conflict: a node that has lost the vote stays, if the other node
     1,
   );
 });
+
+/** Makes the other node's answer wait for the test. @returns a function that gives the answer. */
+function holdNamesakeCheck(f: Fixture): (isRunning: boolean) => void {
+  const waiting: ((isRunning: boolean) => void)[] = [];
+  f.engine.memberlist.checkNamesake = (_address, done) => void waiting.push(done);
+  return (isRunning) => waiting.splice(0).forEach((done) => done(isRunning));
+}
+
+Deno.test("name conflict: the other node is a rival if it is running, unless most votes so far are for the local node", () => {
+  const cases = [
+    { votes: [], isRunning: true, rival: "127.0.0.9:7001" },
+    { votes: [], isRunning: false, rival: "undefined" },
+    { votes: [US], isRunning: true, rival: "undefined" },
+    { votes: [US, OTHER], isRunning: true, rival: "127.0.0.9:7001" },
+    { votes: [US, OTHER, US], isRunning: true, rival: "undefined" },
+  ];
+  for (const { votes, isRunning, rival } of cases) {
+    const f = partsFixture(["a", "b", "c"]);
+    const release = holdNamesakeCheck(f);
+    const found: string[] = [];
+    conflict(f);
+    const query = question(f);
+    f.conflicts.findRival((address) => found.push(`${address}`));
+    votes.forEach((ip, i) => answer(f, query, "abc"[i]!, ip, 7946));
+    release(isRunning);
+    deepEqual(found, [rival], JSON.stringify(votes));
+  }
+});
+
+Deno.test("name conflict: a leave does not wait for the other node without a conflict, or with a majority", () => {
+  const f = partsFixture(["a"]);
+  holdNamesakeCheck(f);
+  const found: unknown[] = [];
+  f.conflicts.findRival((address) => found.push(address));
+  conflict(f);
+  answer(f, question(f), "a", US, 7946);
+  f.conflicts.findRival((address) => found.push(address));
+  deepEqual(found, [undefined, undefined]);
+});
+
+Deno.test("name conflict: the other node's answer has no effect after a shutdown", () => {
+  const f = partsFixture(["a"]);
+  const release = holdNamesakeCheck(f);
+  const found: unknown[] = [];
+  conflict(f);
+  answer(f, question(f), "a", OTHER, 7001);
+  f.clock.runFor(3200);
+  f.conflicts.findRival((address) => found.push(address));
+  f.engine.state = "shutdown";
+  release(true);
+  deepEqual([found, f.world.minorities], [[], 0]);
+});
+
+Deno.test("name conflict: no vote starts if resolution is off, or if the node leaves or stops before the vote", () => {
+  for (const why of ["off", "leave", "stop"]) {
+    const f = partsFixture(["a"], { resolveNameConflicts: why !== "off" });
+    conflict(f);
+    if (why === "leave") f.engine.state = "leaving";
+    else if (why === "stop") f.conflicts.stop();
+    f.logger.take();
+    f.clock.runFor(0);
+    deepEqual([f.queued(), f.logger.lines], [[], []], why);
+  }
+});
+
+Deno.test("name conflict: a node that leaves during a vote does not warn that it will keep running", () => {
+  const f = partsFixture(["a"]);
+  conflict(f);
+  question(f);
+  f.engine.state = "leaving";
+  f.clock.runFor(3200);
+  deepEqual(f.logger.matching("WARN"), []);
+});

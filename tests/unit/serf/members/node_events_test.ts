@@ -5,6 +5,7 @@ import { NODES_MAX } from "../../../../lib/memberlist/state/node_table.ts";
 import type { SerfEvent } from "../../../../lib/serf/events.ts";
 import { type MemberEvent, MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
+import { encodeMeta, encodeTags } from "../../../../lib/serf/members/tags.ts";
 import { ascii, eventTexts, liveMember, makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
 import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
@@ -161,15 +162,59 @@ Deno.test("a node that memberlist evicts is erased", () => {
   f.nodeEvents.onEvicted(node);
   f.nodeEvents.onEvicted(node);
   equal(f.table.size, 0);
+  deepEqual(f.logger.matching("Reap"), ["INFO serf: EventMemberReap: forged"]);
 });
 
-Deno.test("if the member table is full, a new member replaces a failed one", () => {
+Deno.test("if the member table is full, a new member replaces the last one that failed, or else the last one that left", () => {
   const f = fixture();
   for (let i = 0; i < NODES_MAX; i++) f.table.add(makeNode(`n${i}`), alive, 0n);
-  for (const name of ["n1", "n2"]) f.table.setStatus(f.table.get(name)!, failed);
+  for (const name of ["n1", "n2", "n3"]) f.table.setStatus(f.table.get(name)!, failed);
+  for (const name of ["n4", "n5", "n6"]) f.table.setStatus(f.table.get(name)!, left);
   f.nodeEvents.onJoin(makeNode("newcomer"));
   equal(f.table.size, NODES_MAX);
   equal(f.table.get("newcomer")!.status, alive);
-  equal(f.table.get("n2"), undefined);
+  equal(f.table.get("n3"), undefined);
   equal(f.table.get("n1")!.status, failed);
+  for (const name of ["a", "b", "c"]) f.nodeEvents.onJoin(makeNode(name));
+  deepEqual(
+    f.logger.matching("Reap"),
+    ["n3", "n2", "n1", "n6"].map((name) => `INFO serf: EventMemberReap: ${name}`),
+  );
+});
+
+Deno.test("an update causes no event if only the member's services or its extension level changed", () => {
+  const tags = new Map([["role", "web"]]);
+  const copies = [{ service: "db", value: "80", state: "failing", weight: 100 }] as const;
+  const node = (meta: Uint8Array, port = 7946) => makeNode("a", "127.0.0.1", port, meta);
+  const plain = node(encodeMeta(tags, 5));
+  // These tags leave no room for the extension level, so a protocol version announces it.
+  const full = node(encodeTags(new Map([["k", "v".repeat(505)]]), 5));
+  const cases = [
+    ["services", plain, node(encodeMeta(tags, 5, copies)), 0],
+    ["level", plain, node(encodeTags(tags, 5)), 0],
+    [
+      "level in the versions",
+      full,
+      Object.assign(node(full.meta), { versions: { ...full.versions, pMin: 2 } }),
+      0,
+    ],
+    ["services and address", plain, node(encodeMeta(tags, 5, copies), 7000), 1],
+    ["tags", plain, node(encodeMeta(new Map([["role", "api"]]), 5)), 1],
+    ["versions", plain, Object.assign(node(plain.meta), { versions: { ...plain.versions, dCur: 4 } }), 1],
+  ] as const;
+  for (const [change, before, after, updates] of cases) {
+    const f = fixture();
+    f.nodeEvents.onJoin(before);
+    f.nodeEvents.onUpdate(after);
+    equal(f.events.filter(({ type }) => type === "member-update").length, updates, change);
+  }
+});
+
+Deno.test("a new member replaces no failed or left member while the table has room", () => {
+  const f = fixture();
+  for (const status of [failed, left, alive]) {
+    f.nodeEvents.onJoin(makeNode(`n${status}`));
+    f.table.setStatus(f.table.get(`n${status}`)!, status);
+  }
+  deepEqual(f.table.all.map(({ status }) => status), [failed, left, alive]);
 });

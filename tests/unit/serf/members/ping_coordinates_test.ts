@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
-import { deepEqual, equal } from "../../../support/assert.ts";
+import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
+import { distanceSeconds } from "../../../../lib/coordinate/coordinate.ts";
 import { PingCoordinates } from "../../../../lib/serf/members/ping_coordinates.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { MsgpackWriter } from "../../../../lib/wire/msgpack_writer.ts";
@@ -106,4 +107,26 @@ Deno.test("PingCoordinates keeps coordinates of members only, until they are era
   f.coordinates.onPing("a", 25, payloadOf(ORIGIN));
   f.coordinates.forget("a");
   equal(f.coordinates.coordinateOf("a"), undefined);
+});
+
+Deno.test("an ack carries the current summary after the coordinate, and the receiver gets it back", () => {
+  const [sender, receiver] = [fixture().coordinates, fixture().coordinates];
+  const coordinate = [...sender.payload()];
+  const summaries = [[1, 2], [3, 4], [5], [], [6, 7, 8]];
+  const received: unknown[] = [];
+  receiver.trailer.onSummary = (node, bytes) => void received.push([node, [...bytes]]);
+  for (const summary of summaries) {
+    sender.trailer.summary = () => Uint8Array.from(summary);
+    deepEqual([...sender.payload()], [...coordinate, ...summary]);
+    receiver.onPing("a", 25, sender.payload());
+  }
+  deepEqual(received, summaries.map((summary) => ["a", summary]));
+});
+
+Deno.test("D.12: the coordinates of two members come to predict their round-trip time, without a reset", () => {
+  const f = fixture();
+  for (let i = 0; i < 200; i++) f.coordinates.onPing("a", 25, payloadOf(ORIGIN));
+  const seconds = distanceSeconds(f.coordinates.coordinateOf("me")!, f.coordinates.coordinateOf("a")!);
+  ok(seconds > 0.02 && seconds < 0.03, `${seconds} s`);
+  equal(f.coordinates.resets, 0);
 });

@@ -4,7 +4,7 @@ import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { encodeTags } from "../../../../lib/serf/members/tags.ts";
 import type { TagTimeout } from "../../../../lib/serf/options.ts";
 import { Reaper } from "../../../../lib/serf/members/reaper.ts";
-import { makeNode } from "../../../support/fakes/serf.ts";
+import { makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
 import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 const { alive, left, failed } = MemberStatus;
@@ -13,9 +13,10 @@ const HOUR = 3_600_000;
 
 function fixture(reconnectTimeoutByTag: readonly TagTimeout[] = []) {
   const clock = new SimClock();
+  const logger = new RecordingLogger();
   const reaped: string[] = [];
   const engine = makeEngine({
-    ports: { clock },
+    ports: { clock, logger },
     options: {
       reapIntervalMs: 15 * SECOND,
       reconnectTimeoutMs: 24 * HOUR,
@@ -31,7 +32,7 @@ function fixture(reconnectTimeoutByTag: readonly TagTimeout[] = []) {
   table.onGone = (member) => reaper.onGone(member);
   const add = (name: string, tags: Record<string, string> = {}) =>
     table.add(makeNode(name, "127.0.0.1", 7946, encodeTags(new Map(Object.entries(tags)), 5)), alive, 0n);
-  return { clock, table, reaped, reaper, add };
+  return { clock, logger, table, reaped, reaper, add };
 }
 
 Deno.test("D.11: the reaper erases failed members after the reconnect timeout, and left members after the tombstone timeout", () => {
@@ -121,4 +122,14 @@ Deno.test("Reaper.start() includes earlier failures, Reaper.stop() disarms the t
   equal(f.clock.armedCount, 0);
   f.table.setStatus(f.add("g"), failed);
   equal(f.clock.armedCount, 0);
+});
+
+Deno.test("Reaper erases a member on time while others keep failing, and does not log that as forced", () => {
+  const f = fixture();
+  f.table.setStatus(f.add("l"), left);
+  f.reaper.start();
+  f.clock.run(12 * HOUR - SECOND);
+  f.table.setStatus(f.add("f"), failed);
+  f.clock.run(12 * HOUR);
+  deepEqual(f.logger.lines, ["INFO serf: EventMemberReap: l"]);
 });

@@ -5,6 +5,8 @@ import {
   decodeTags,
   encodeMeta,
   encodeTags,
+  extensionLevelOf,
+  hasSameTags,
 } from "../../../../lib/serf/members/tags.ts";
 import { fromHex, toHex } from "../../../golden/sample.ts";
 import { unicodeText } from "../../../support/unicode_text.ts";
@@ -82,4 +84,28 @@ Deno.test("announcesExtensions() reads the versions only if the tags leave no ro
       `${bytes} bytes, ${pMin}`,
     );
   }
+});
+
+Deno.test("encodeMeta() adds the extension level from protocol 3 on, if the tags leave room for it", () => {
+  const role = new Map([["role", "web"]]);
+  equal(toHex(encodeMeta(role, 2)), "776562");
+  equal(extensionLevelOf(encodeMeta(role, 3)), 3);
+  equal(extensionLevelOf(encodeMeta(role, 5, [], [], false)), 2, "a member that does not relay events");
+  for (const [bytes, level] of [[511, 3], [512, 0]] as const) {
+    const meta = encodeMeta(new Map([["k", "v".repeat(bytes - 7)]]), 5);
+    deepEqual([meta.length, extensionLevelOf(meta)], [512, level]);
+  }
+});
+
+Deno.test("a role of protocol 2 announces no extensions, whatever its bytes", () => {
+  equal(extensionLevelOf(fromHex("778003")), 0);
+  const { meta, versions } = makeNode("a", "127.0.0.1", 7946, new Uint8Array(512).fill(0x77));
+  equal(announcesExtensions({ meta, versions: { ...versions, pMin: 2 } }), false);
+});
+
+Deno.test("hasSameTags() ignores what follows the tags, and compares malformed tags whole", () => {
+  const isSame = (a: string, b: string) => hasSameTags(fromHex(a), fromHex(b));
+  equal(isSame("ff81a161a16202", "ff81a161a1620390"), true);
+  equal(isSame("ff81a161a16203", "ff81a161a16303"), false);
+  equal(isSame("ff82a161a162", "ff82a161a163"), false);
 });

@@ -1,8 +1,12 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { fc } from "../../../support/property.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
+import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
+import { applyNews } from "../../../../lib/serf/members/transitions.ts";
+import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { eventTexts, goneNode, makeNode } from "../../../support/fakes/serf.ts";
-import { partsFixture } from "../../../support/fakes/serf_parts.ts";
+import { makeEngine, partsFixture } from "../../../support/fakes/serf_parts.ts";
+import { RecordingMetrics } from "../../../support/recording_metrics.ts";
 
 const HELD_MS = 3_000;
 
@@ -79,4 +83,36 @@ Deno.test("a leave message stands at once on the operator's agent, and if the me
   f.intents.onLeave(5n, "ended", false);
   f.intents.announceLeave("silent", false, 1_000, () => {});
   deepEqual(f.view(), { me: "alive", silent: "left", ended: "left" });
+});
+
+Deno.test("a member that left is failed if a peer lists it as failed at the time of the leave or later", () => {
+  for (const [lTime, status] of [[4n, "left"], [5n, "failed"], [6n, "failed"]] as const) {
+    const f = partsFixture(["a"]);
+    f.intents.onLeave(5n, "a", false);
+    f.nodeEvents.onLeave(goneNode("a", NodeStatus.left));
+    f.memberClock.witness(lTime);
+    applyNews(f.engine, f.table.get("a")!, "listedFailed", { kind: "listedFailed" }, lTime);
+    equal(f.view()["a"], status, `${lTime}`);
+  }
+});
+
+Deno.test("beside HashiCorp's agents, a push/pull that lists a member as left counts after a failure, but not after an earlier leave", () => {
+  for (const [end, status] of [[NodeStatus.dead, "leaving"], [NodeStatus.left, "alive"]] as const) {
+    const f = partsFixture(["a"]);
+    f.nodeEvents.onLeave(goneNode("a", end));
+    f.nodeEvents.onJoin(Object.assign(makeNode("a"), { incarnation: 2 }));
+    f.intents.onListedLeft(9n, "a");
+    equal(f.view()["a"], status);
+  }
+});
+
+Deno.test("the metrics count a flap for a quick return, even long after the start, but not for a first join", () => {
+  const [clock, metrics] = [new SimClock(), new RecordingMetrics()];
+  const nodeEvents = new NodeEvents(makeEngine({ ports: { clock, metrics } }));
+  nodeEvents.onJoin(makeNode("a"));
+  clock.runFor(3_600_000);
+  nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+  nodeEvents.onJoin(makeNode("a"));
+  nodeEvents.onLeave(goneNode("a", NodeStatus.left));
+  deepEqual(metrics.names, ["join", "failed", "flap", "join", "left"].map((name) => `serf.member.${name}`));
 });
