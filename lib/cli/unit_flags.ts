@@ -1,5 +1,6 @@
 /** Reads the command line of a systemd unit for `serf validate -stdin-unit`, as `serf agent` would read it. */
 import type { CommandLine } from "../agent/config/agent_config.ts";
+import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { agentArguments, UnclearUnit } from "../daemon/validate/unit_command.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -19,7 +20,13 @@ export async function unitCommandLine(fallback: readonly string[], platform: Pla
     const bytes = await platform.readPayload("-").catch((error) => {
       throw new UnclearUnit(`its description could not be read (${errorText(error)})`);
     });
-    return parse(agentArguments(new TextDecoder().decode(bytes), platform.files));
+    const commandLine = parse(agentArguments(new TextDecoder().decode(bytes), platform.files));
+    // `ExecStartPre` may create it, or it may be a credential, or be in the unit's private /tmp.
+    const absent = commandLine.configPaths?.find((path) =>
+      attempt(() => platform.files.stat(path) === undefined)
+    );
+    if (absent !== undefined) throw new UnclearUnit(`${absent} does not exist at the moment`);
+    return commandLine;
   } catch (error) {
     if (!(error instanceof UnclearUnit)) throw error;
     platform.ui.err(

@@ -86,7 +86,9 @@ function regroup(joined: string, written: string): string[] {
 function expand(word: string, variables: ReadonlyMap<string, string>): string[] {
   const valueOf = (name: string) => {
     const value = variables.get(name);
-    if (value === undefined && SET_AT_START.test(name)) throw new UnclearUnit(`ExecStart uses $${name}`);
+    // `$OPTIONS` is often unset on purpose. For `${NAME}`, an `ExecStartPre` command may yet write the environment file.
+    const isExpected = SET_AT_START.test(name) || word !== `$${name}`;
+    if (value === undefined && isExpected) throw new UnclearUnit(`ExecStart uses $${name}`);
     return value ?? "";
   };
   if (/^\$[^{$]/.test(word)) return words(valueOf(word.slice(1)));

@@ -10,6 +10,7 @@ const FILES = {
   "/good.conf": "{}",
   "/bad.conf": '{"profile": "moon"}',
   "/retained.conf": '{"event_handlers": [{"events": ["user:deploy"], "command": "true", "retained": true}]}',
+  "/srv/Applications/cluster/serf": '{"profile": "moon"}',
   "/opt/serf": "#!/bin/sh\n",
   "/usr/bin/serf": "\x7fELF",
 };
@@ -74,13 +75,13 @@ Deno.test("a unit's variables are expanded as systemd expands them, and nothing 
   const unit = {
     inherited: "A=manager\nB=manager\nC=manager\n",
     properties: String.raw`Environment=B=unit=1 C=unit "TWO=x 'y z' \"\$q\" a\\ b" HOME=/h`,
-    environmentFiles: "C=first\nC=file\n",
+    environmentFiles: "C=first\nC=file\nEMPTY=\n",
   };
   deepEqual(argumentsOf("${A},${B},${C} ${HOME}", unit), ["manager,unit=1,file", "/h"]);
   deepEqual(argumentsOf("$V", { environmentFiles: `V=-a='b c'"d e"` }), ["-a=b cd e"]);
   deepEqual(argumentsOf("$TWO", unit), ["x", "y z", "$q", "a b"]);
   deepEqual(argumentsOf("-a=${TWO}", unit), [`-a=x 'y z' "$q" a\\ b`]);
-  deepEqual(argumentsOf("$NONE ${NONE} $USERS $MY_HOME -a=$A $$A -b=$(id)", unit), [
+  deepEqual(argumentsOf("$NONE ${EMPTY} $USERS $MY_HOME -a=$A $$A -b=$(id)", unit), [
     "",
     "-a=$A",
     "$A",
@@ -147,7 +148,7 @@ Deno.test("validate rejects the flags that the agent rejects, and never prints a
 Deno.test("validate doesn't mistake the name of a config file for a key", async () => {
   match(
     (await validateFlags("-config-file=/srv/Applications/cluster/serf")).out,
-    /^\/srv\/Applications\/|open \/srv\/Applications\//,
+    /^\/srv\/Applications\//,
   );
 });
 
@@ -167,6 +168,8 @@ Deno.test("validate says so, and checks the given files, if it cannot tell what 
     [{ shown, written: "" }, "ambiguous"],
     [{ shown: `${shown} a b`, written: `ExecStart=${shown} a\\sb` }, "ambiguous"],
     [{ shown: `${shown} -snapshot=\${STATE_DIRECTORY}/s` }, "uses $STATE_DIRECTORY"],
+    [{ shown: `${shown} -advertise=\${IP}:7946` }, "uses $IP"],
+    [{ shown: `${shown} -config-file=/run/generated.json` }, "/run/generated.json does not exist"],
     [{ shown, properties: "AmbientCapabilities=cap_chown cap_dac_override" }, "sets AmbientCapabilities."],
     ...settings.map((
       properties,
