@@ -182,7 +182,7 @@ export class Agent {
     metrics.start(() => ({ activities: this.#activities(), queues: this.#queues() }));
     outlet.onBuffered = (event, isBuffered) => this.handlers.onBuffered(event, isBuffered);
     for (const event of this.handlers.restore()) outlet.onEvent(event);
-    disk.deleted.start(() => serf.state === "alive" && !this.handlers.mayBePurging);
+    disk.deleted.start(() => serf.state === "alive", () => this.handlers.mayBePurging);
   }
 
   /**

@@ -23,8 +23,9 @@ interface WatchedFile {
 }
 
 export class DeletedFiles {
-  /** False while a missing file may have been deleted on purpose. */
+  /** False once the member is leaving or has shut down. Then not even an ordinary write brings a file back. */
   mayRecreate = (): boolean => true;
+  #mustWait = (): boolean => false;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #timer = new Timer(() => void this.#checkAll());
@@ -51,9 +52,14 @@ export class DeletedFiles {
     if (this.#files.size === 0) this.stop();
   }
 
-  /** Call this once, when the owners of all files can write them. */
-  start(mayRecreate: () => boolean): void {
+  /**
+   * Call this once, when the owners of all files can write them.
+   * @param mustWait true while a missing file may have been deleted on purpose. This delays only the checks' rewrites,
+   *   because dropping an ordinary write would lose a change that was reported as saved.
+   */
+  start(mayRecreate: () => boolean, mustWait = this.#mustWait): void {
     this.mayRecreate = mayRecreate;
+    this.#mustWait = mustWait;
     this.#arm();
   }
 
@@ -73,7 +79,7 @@ export class DeletedFiles {
       const missing = await file.findMissing();
       if (missing !== file.missing) file.sightings = 0;
       file.missing = missing;
-      if (missing === undefined || !this.mayRecreate()) continue;
+      if (missing === undefined || !this.mayRecreate() || this.#mustWait()) continue;
       file.sightings++;
       if (file.sightings === 2) this.#logger.log(LogLevel.warn, `agent: ${warningText(path, missing)}`);
       if (file.sightings >= 2 && missing === "file") file.rewrite();

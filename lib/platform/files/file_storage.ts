@@ -173,6 +173,8 @@ export class FileStorage implements OpenedStorage {
     const temporary = `${target}.compact`;
     // Windows cannot replace an open file. If the replacement fails, the next write opens the file again.
     if (disk.build.os === "windows") this.#closeFile();
+    // In `serf leave; rm snapshot*`, the files are deleted just as the agent writes them for the last time.
+    const isUnwanted = async () => !this.#mayRecreate() && (await this.#findGap())?.missing === "file";
     const file = await orStorageError("open", temporary, async () => {
       // An interrupted write may have left this file.
       await removeQuietly(disk, temporary);
@@ -183,10 +185,9 @@ export class FileStorage implements OpenedStorage {
         this.#lock(file);
         if (old !== undefined) await giveToOwner(disk, temporary, created, old);
       }, async () => {
-        // In `serf leave; rm snapshot*`, the files are deleted just as the agent writes them for the last time.
-        if (!this.#mayRecreate() && await isAbsent(disk, target)) throw new Error("the file was deleted");
+        if (await isUnwanted()) throw new Error("the file was deleted");
       });
-    });
+    }).catch(async (error) => await isUnwanted() ? undefined : Promise.reject(error));
     this.#closeFile();
     this.#file = file;
   }

@@ -152,6 +152,19 @@ Deno.test("Files stay deleted while a handler runs, and long enough afterwards t
   equal(host.missing.size, 0);
 });
 
+Deno.test("A drain is saved while a handler runs, even if its file was deleted", async () => {
+  const host = new Host();
+  host.files.set("/c.json", JSON.stringify({ checks: [{ tags: { web: "80" }, tcp: "127.0.0.1:80" }] }));
+  const { agent } = await create({ eventHandlers: ["user=work"], configPaths: ["/c.json"] }, host);
+  agent.userEvent("work", null, false);
+  await host.pass(5);
+  equal(host.scripts.length, 1);
+  host.delete(["/s.checks"]);
+  await inTime(host, agent.hostServices.drain(true));
+  equal(host.missing.size, 0);
+  match(host.text("/s.checks"), /drain/i);
+});
+
 Deno.test("A handler that never ends delays the new files for ten minutes", async () => {
   const host = await withRunningHandler();
   await host.pass(590);

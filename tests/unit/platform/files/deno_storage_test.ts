@@ -187,7 +187,7 @@ Deno.test("A file that is deleted during its last replacement stays deleted", ()
       return nodeDisk.open(name, options);
     };
     const storage = await FileStorage.open({ ...nodeDisk, open }, path, { mayRecreate: () => false });
-    match(await fault(() => write(storage, "replace", bytes("last\n"))), /the file was deleted$/);
+    await write(storage, "replace", bytes("last\n"));
     storage.close();
     deepEqual([...Deno.readDirSync(directory)], []);
   }));
