@@ -49,6 +49,7 @@ export interface AddressMoves {
   peers?(): Iterable<Address>;
 }
 
+type WatchedMemberlist = Pick<Memberlist, "counters" | "local" | "moveTo" | "watchAddress">;
 type WatchPlatform = Pick<Platform, "clock" | "interfaces" | "defaultRoute">;
 
 /**
@@ -59,11 +60,11 @@ type WatchPlatform = Pick<Platform, "clock" | "interfaces" | "defaultRoute">;
  *   cable would move the agent to a container bridge permanently.
  * - Not look like a floating IP, which another host could take over at any time.
  *
- * The replacement may be useless, like the address of a backup modem. So the agent also leaves an address whose subnet
- * has no known peer, if it would prefer another address whose subnet has one.
+ * The replacement may be useless, like the address of a backup modem. So the agent also leaves an address that has
+ * never received an ack and whose subnet has no known peer, if it would prefer another address whose subnet has one.
  */
 export class AddressWatch {
-  readonly #memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">;
+  readonly #memberlist: WatchedMemberlist;
   readonly #moves: AddressMoves;
   readonly #platform: WatchPlatform;
   readonly #logger: Logger;
@@ -79,6 +80,8 @@ export class AddressWatch {
    * current list would not do: once the network is back, a peer may announce an equally useless address.
    */
   #distantPeers: readonly Address[] = [];
+  /** The number of answered probes when the agent began to advertise its current address. */
+  #acksBefore = 0;
   #lookedMs = -Infinity;
   /** How long the last two scans took. The shorter time is used, because a process pause can make a scan look slow. */
   #costsMs: readonly number[] = [];
@@ -87,7 +90,7 @@ export class AddressWatch {
   #isStopped = false;
 
   constructor(
-    memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">,
+    memberlist: WatchedMemberlist,
     moves: AddressMoves,
     platform: WatchPlatform,
     logger: Logger,
@@ -131,11 +134,20 @@ export class AddressWatch {
     );
     if (this.#misses >= MISSES || this.#isLost && fresh.length > 0) {
       await this.#move(this.#misses >= MISSES ? interfaces : fresh).catch((error) => this.#onStuck(error));
-    } else if (!this.#isLost) await this.#moveToPeers(interfaces);
+    } else if (!this.#isLost && !this.#hasWorked) await this.#moveToPeers(interfaces);
     this.#distantPeers = this.#findDistantPeers();
     const isUrgent = this.#isLost && this.#misses < MISSES;
     const pauseMs = Math.max(CHECK_MS, isUrgent ? 0 : CHECK_PER_COST * this.#costMs);
     if (!this.#isStopped) this.#platform.clock.arm(this.#timer, pauseMs);
+  }
+
+  /** Peers send their acks to the advertised address, so a single ack proves that the address is not useless. */
+  get #hasWorked(): boolean {
+    return this.#acks > this.#acksBefore;
+  }
+
+  get #acks(): number {
+    return this.#memberlist.counters.roundTripMs.counts.reduce((sum, count) => sum + count);
   }
 
   get #costMs(): number {
@@ -159,8 +171,8 @@ export class AddressWatch {
   }
 
   #findDistantPeers(): Address[] {
-    const own = this.#own!;
-    const isNear = neighborTest(own);
+    if (this.#hasWorked) return [];
+    const isNear = neighborTest(this.#own!);
     const distant: Address[] = [];
     for (const peer of this.#moves.peers?.() ?? []) {
       // Skip this member, and others on this host, which have the same problem.
@@ -220,6 +232,7 @@ export class AddressWatch {
     const address = Address.fromBytes(old.ip.length === 16 ? toV4Mapped(ip) : ip, old.port)!;
     this.#logger.log(LogLevel.warn, `agent: ${reason}: advertising ${address}`);
     this.#memberlist.moveTo(address);
+    this.#acksBefore = this.#acks;
     this.#misses = 0;
     this.#look();
   }

@@ -25,6 +25,7 @@ function watchWith(costMs: (n: number) => number) {
   };
   const memberlist = {
     local,
+    counters: { roundTripMs: { counts: [0] } },
     moveTo: (address) => local.address = address,
     watchAddress: (hasAddress) => host.hasAddress = hasAddress,
   };

@@ -20,6 +20,7 @@ async function start(site, name, ip, addresses, flags = {}) {
   return { host, agent, advertised: () => agent.serf.localMember().address.host };
 }
 
+/** The address of `own` has worked. */
 async function pair(addresses, peerIp = PEER) {
   const site = new Site();
   const peer = await start(site, "peer", peerIp, [at("eth0", peerIp)]);
@@ -128,10 +129,27 @@ for (
     ["a modem with its peer's address takes the default route", ROUTED, at("wwan0", ROUTED), ETH0],
   ]
 ) {
-  Deno.test(`An agent keeps its address if ${title}`, async () => {
-    const { site, host, advertised } = await pair([ETH0], peerIp);
+  Deno.test(`An agent that has not reached its peer keeps its address if ${title}`, async () => {
+    const site = new Site();
+    const { host, advertised } = await start(site, "own", LAN, [ETH0], { retryJoin: [peerIp] });
     plug(host, ...addresses);
     await site.run(20);
+    deepEqual([advertised(), host.output.match(/.*advertising.*/g)], [LAN, null]);
+  });
+}
+
+for (
+  const [title, ...addresses] of [
+    ["a VPN with its peer takes the default route", at("tun0", "10.2.0.3"), ETH0],
+    ["an unlabeled floating address appears in its peer's subnet", ETH0, at("eth0", "10.2.0.3", 8)],
+  ]
+) {
+  Deno.test(`An agent keeps an address that has worked if ${title}, even once the peer is down`, async () => {
+    const { site, host, advertised } = await pair([ETH0], ROUTED);
+    plug(host, ...addresses);
+    await site.run(12);
+    site.split([LAN], [ROUTED]);
+    await site.run(30);
     deepEqual([advertised(), host.output.match(/.*advertising.*/g)], [LAN, null]);
   });
 }
@@ -146,7 +164,8 @@ Deno.test("An agent without peers keeps its address if a dock in the same subnet
 
 Deno.test("An agent waits for a lost address to return, even if another subnet has its peer", async () => {
   const vpn = at("wg0", "10.2.0.3");
-  const { site, host, advertised } = await pair([ETH0, vpn], ROUTED);
+  const site = new Site();
+  const { host, advertised } = await start(site, "own", LAN, [ETH0, vpn], { retryJoin: [ROUTED] });
   plug(host, vpn);
   await site.run(9);
   plug(host, ETH0, vpn);
