@@ -27,10 +27,15 @@ function watching(size = 3, options: Partial<MemberlistOptions> = {}): { world: 
   for (let i = 3; i <= size; i++) world.addNode(`n${i}`, i);
   world.runFor(5_000);
   world.stopAnswering();
+  return { world, stream: holdStream(world) };
+}
+
+/** "other" opens a held stream. */
+function holdStream(world: World): FakeStream {
   const stream = new FakeStream();
   world.exchange(FROM, ping({ node: "me", sourceNode: "other", hold: true }), stream);
   ok(stream.isKeptOpen);
-  return { world, stream };
+  return stream;
 }
 
 /** Lets an exchange fail, as the transport does. */
@@ -156,7 +161,9 @@ Deno.test("death watch: a failed probe without a refused connection begins a sus
     stream.end(false);
     fail(world.transport.exchanges[0]!, kind);
     world.receive(ping({ seqNo: 1 }));
-    world.runFor(2501);
+    world.runFor(1499);
+    equal(world.transport.exchanges.length, 1, "the connection is not retried");
+    world.runFor(1002);
     equal(world.node("other").status, NodeStatus.suspect, kind);
     equal(world.logger.matching("Suspect other has failed, no acks received").length, 1);
   }
@@ -219,7 +226,9 @@ Deno.test("death watch: after a dead message with Refused, the member is dead as
     fail(exchanges[0]!, kind);
     equal(world.node("other").status, NodeStatus.dead, kind);
     equal(
-      world.logger.matching("Marking other as failed: its process has ended (connection refused").length,
+      world.logger.matching(
+        "Marking other as failed: its process has ended (connection refused, reported by n3)",
+      ).length,
       1,
     );
     world.runFor(1000);
@@ -276,4 +285,107 @@ Deno.test("death watch: with the option deathWatch off, the field Refused has no
   world.addNode("n3", 3);
   world.receive(dead("other", 1, "n3", true));
   equal(world.node("other").status, NodeStatus.suspect);
+});
+
+Deno.test("death watch: a member that refuses connections is only suspected if it still pings 0.5 s after its stream ended", () => {
+  // An earlier ping may have been sent just before the process exited.
+  for (const [afterMs, status] of [[499, NodeStatus.dead], [500, NodeStatus.suspect]] as const) {
+    const { world, stream } = watching();
+    stream.end(false);
+    fail(world.transport.exchanges[0]!, "refused");
+    world.runFor(afterMs);
+    world.receive(ping({ sourceNode: "other" }));
+    world.runFor(2500 - afterMs);
+    fail(world.transport.exchanges.at(-1)!, "refused");
+    equal(world.node("other").status, status, `${afterMs} ms`);
+  }
+});
+
+Deno.test("death watch: a member that answers over TCP gets three pings, which show that this agent is running too", () => {
+  const { world, stream } = watching();
+  stream.end(false);
+  world.transport.exchanges[0]!.sink.onReply(ack(0), new FakeStream());
+  world.runFor(10_000);
+  deepEqual(world.takeMessages().flatMap(({ ping }) => ping?.node ?? []), ["other", "other", "other"]);
+});
+
+Deno.test("death watch: a member is checked again if it loses another stream after a failed probe, or after it left and returned", () => {
+  for (const hasLeft of [false, true]) {
+    const { world, stream } = watching();
+    stream.end(false);
+    if (hasLeft) world.receive(dead("other", 1, "other"));
+    world.runFor(2501);
+    equal(world.memberlist.counters.probesFailed, hasLeft ? 0 : 1);
+    world.receive(alive({ incarnation: 2 }));
+    world.transport.exchanges.length = 0;
+    holdStream(world).end(false);
+    equal(world.transport.exchanges.length, 1);
+  }
+});
+
+Deno.test("death watch: a member that returns at another address during the probe stays alive", () => {
+  const { world, stream } = watching();
+  stream.end(false);
+  fail(world.transport.exchanges[0]!, "refused");
+  world.runFor(1600);
+  world.receive(dead("other", 1, "other"));
+  world.receive(alive({ incarnation: 2, addr: Uint8Array.of(127, 0, 0, 8) }));
+  world.runFor(1000);
+  equal(world.node("other").status, NodeStatus.alive);
+});
+
+Deno.test("death watch: a member that is forgotten before or during its check is not reported as failed", () => {
+  const options = { probeIntervalMs: 100, probeTimeoutMs: 50, gossipToTheDeadMs: 1, leftMemoryMs: 1 };
+  for (const when of ["before the stream ends", "before the probe", "during the probe"]) {
+    const { world, stream } = watching(2, options);
+    const forget = () => {
+      world.receive(dead("other", 1, "other"));
+      world.runFor(900);
+      equal(world.memberlist.node("other"), undefined, when);
+    };
+    world.transport.onSent = (packet) => world.answer(packet);
+    if (when === "before the stream ends") forget();
+    stream.end(false);
+    for (const exchange of world.transport.exchanges.splice(0)) fail(exchange, "refused");
+    if (when === "before the probe") forget();
+    world.runFor(1498);
+    world.stopAnswering();
+    world.runFor(1);
+    if (when === "during the probe") forget();
+    world.runFor(2000);
+    deepEqual(world.delegate.take(), ["join me", "join other", "leave other"], when);
+    deepEqual(world.logger.matching("Marking"), [], when);
+  }
+});
+
+Deno.test("death watch: a crash that this agent detects itself is reported even during a flood of other reports", () => {
+  const { world, stream } = watching(40);
+  stream.end(false);
+  fail(world.transport.exchanges[0]!, "refused");
+  world.runFor(2499);
+  for (let i = 3; i <= 40; i++) world.receive(dead(`n${i}`, 1, "x", true));
+  world.runFor(1);
+  equal(world.node("other").status, NodeStatus.dead);
+  deepEqual(world.gossipAbout("other")[0]!.dead, {
+    incarnation: 1,
+    node: "other",
+    from: "me",
+    refused: true,
+  });
+});
+
+Deno.test("death watch: after stop(), a running probe and the results of open connections have no effect", () => {
+  for (const afterMs of [0, 1600]) {
+    const { world, stream } = watching();
+    stream.end(false);
+    world.receive(dead("n3", 1, "other", true));
+    world.runFor(afterMs);
+    world.memberlist.stop();
+    const [check, report] = world.transport.exchanges.splice(0);
+    fail(check!, "closed");
+    fail(report!, "refused");
+    world.runFor(10_000);
+    deepEqual(world.transport.exchanges, []);
+    deepEqual([world.node("other").status, world.node("n3").status], [NodeStatus.alive, NodeStatus.alive]);
+  }
 });

@@ -5,14 +5,17 @@ import { TransportError } from "../../../../lib/base/errors.ts";
 import { Timer } from "../../../../lib/base/timer_heap.ts";
 import {
   ack,
+  dead,
   encode,
   FakeStream,
   messagesOf,
   type OpenedExchange,
   ping,
+  suspect,
   World,
 } from "../../../support/fakes/memberlist.ts";
-import { encodeAck } from "../../../../lib/memberlist/messages/messages.ts";
+import { encodeAck, MessageType } from "../../../../lib/memberlist/messages/messages.ts";
+import { overload } from "../worlds.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 5000);
 const OPTIONS = { deathWatch: true, pushPullIntervalMs: 0 };
@@ -140,7 +143,9 @@ Deno.test("held streams: the member that opened a stream replaces it after two t
   const { names, streams } = holdAll(world);
   world.runFor(2 * MINUTE_MS);
   equal(names.length, 3);
-  world.runFor(MINUTE_MS + 10_000);
+  world.runFor(10_000);
+  ok(names.length < 6, "the streams are not all replaced at once");
+  world.runFor(MINUTE_MS);
   equal(names.length, 6);
   deepEqual(streams.map(({ isKeptOpen }) => isKeptOpen), [false, false, false, true, true, true]);
 });
@@ -206,4 +211,37 @@ Deno.test("idle streams: while the cluster grows, a member opens only one", () =
   equal(names.length, 1);
   world.runFor(3_000);
   equal(names.length, 3);
+});
+
+Deno.test("held streams: suspected members and members that left are not asked", () => {
+  const world = worldOf(4);
+  const { names } = holdAll(world);
+  world.receive(suspect("n2", 1, "x"));
+  world.receive(dead("n3", 1, "n3"));
+  world.runFor(2_000);
+  deepEqual(names, ["n4"]);
+});
+
+Deno.test("held streams: no other member is asked while a request is unanswered", () => {
+  const world = worldOf(10);
+  world.runFor(4_000);
+  equal(world.transport.exchanges.length, 1);
+});
+
+Deno.test("held streams: an overloaded agent opens only one stream, and waits longer for it", () => {
+  const world = new World({ options: OPTIONS, isAnswering: true, canPause: true });
+  overload(world);
+  const requests: OpenedExchange[] = [];
+  world.transport.onOpened = (exchange) => {
+    if (exchange.request[0] === MessageType.ping && messagesOf(exchange.request)[0]!.ping!.hold) {
+      requests.push(exchange);
+    }
+    return true;
+  };
+  for (let i = 2; i <= 5; i++) world.addNode(`n${i}`, i);
+  overload(world, 1);
+  ok(requests[0]!.timeoutMs > 5_000);
+  keepOpen(requests[0]!);
+  overload(world);
+  equal(requests.length, 1);
 });

@@ -1,7 +1,8 @@
 /** The answers to pings and indirect pings. protocol.md C.10. */
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address, toV4Mapped } from "../../../../lib/base/address.ts";
-import { ack, indirectPing, nack, ping, World } from "../../../support/fakes/memberlist.ts";
+import { ack, dead, indirectPing, nack, ping, World } from "../../../support/fakes/memberlist.ts";
+import { ObservedWorld } from "../worlds.ts";
 
 /** Creates a memberlist with empty queues and without probes. */
 function quiet(): World {
@@ -188,6 +189,11 @@ Deno.test("onIndirectPing() with a target or source of invalid length is malform
   world.receive(indirectPing({ ...ASK, sourceAddr: new Uint8Array(7) }));
   deepEqual(world.takeMessages(), []);
   equal(world.memberlist.counters.malformed, 3);
+  deepEqual(world.logger.matching("Got ping"), [
+    "ERR memberlist: Got ping with a target of 5 bytes from=127.0.0.9:7946",
+    "ERR memberlist: Got ping with a target of 0 bytes from=127.0.0.9:7946",
+    "ERR memberlist: Got ping with a source of 7 bytes from=127.0.0.9:7946",
+  ]);
   world.runFor(1000);
   deepEqual(world.takeMessages(), []);
 });
@@ -218,4 +224,34 @@ Deno.test("stop() drops pending indirect pings", () => {
   world.memberlist.stop();
   world.runFor(5000);
   deepEqual(world.takeMessages(), []);
+});
+
+Deno.test("onPing() records whether the ping came from the address that its sender advertises", () => {
+  const world = new ObservedWorld();
+  const message = ping({ sourceNode: "peer", sourceAddr: Uint8Array.of(127, 0, 0, 9), sourcePort: 7946 });
+  world.receive(message, "127.0.0.9", 7946);
+  world.receive(message, "127.0.0.9", 5555);
+  world.receive(message, "127.0.0.8", 7946);
+  deepEqual(world.observations, [
+    "onPing peer 127.0.0.9:7946 true",
+    "onPing peer 127.0.0.9:5555 false",
+    "onPing peer 127.0.0.8:7946 false",
+  ]);
+});
+
+Deno.test("onIndirectPing() adds gossip to the ping only if the target is a live member at its known address", () => {
+  for (
+    const [port, hasLeft, hasGossip] of [[7946, false, true], [7001, false, false], [
+      7946,
+      true,
+      false,
+    ]] as const
+  ) {
+    const world = quiet();
+    world.addNode("target", 7);
+    if (hasLeft) world.receive(dead("target", 1, "target"));
+    world.receive(indirectPing({ ...ASK, port }));
+    const [first, ...gossip] = world.takeMessages();
+    deepEqual([first!.ping!.node, gossip.length > 0], ["target", hasGossip]);
+  }
 });

@@ -119,8 +119,36 @@ Deno.test("Probe: stop() ends the probe without an outcome", () => {
   const { engine, probe, outcomes } = begun(1);
   engine.clock.runFor(150);
   probe.stop();
+  equal(engine.acks.size, 0);
+  equal(probe.isResting, true);
   probe.stop();
   engine.clock.runFor(1000);
   deepEqual(outcomes, []);
   equal(engine.acks.size, 0);
+});
+
+Deno.test("Probe: an ack protects the target from eviction, unless the target has moved since the ping", () => {
+  for (const hasMoved of [false, true]) {
+    const { engine, table, seqNo } = begun();
+    if (hasMoved) table.change(table.get("other")!, { address: Address.fromHost("127.0.0.77", 7946) });
+    engine.acks.onAck(seqNo, NOTHING);
+    equal(table.get("other")!.hasAnswered, !hasMoved);
+  }
+});
+
+Deno.test("Probe: no TCP ping is sent if the deadline leaves no time for it", () => {
+  const { engine, probe, outcomes } = begun();
+  probe.stop();
+  probe.begin(probe.target, { timeoutMs: 100, deadlineMs: 100 });
+  engine.clock.runFor(100);
+  deepEqual([outcomes, engine.transport.exchanges], [[ProbeOutcome.failed], []]);
+});
+
+Deno.test("Probe: a late ack over TCP does not rescue the next probe", () => {
+  const { engine, probe, outcomes, seqNo } = begun();
+  engine.clock.runFor(300);
+  probe.begin(probe.target, { timeoutMs: 100, deadlineMs: 300 });
+  engine.transport.exchanges[0]!.sink.onReply(ack(seqNo));
+  engine.clock.runFor(300);
+  deepEqual(outcomes, [ProbeOutcome.failed, ProbeOutcome.failed]);
 });

@@ -1,5 +1,5 @@
 /** The failure detector. protocol.md C.10, SWIM sections 3.1 and 4.3, Lifeguard IV-A. */
-import { deepEqual, equal, ok } from "../../../support/assert.ts";
+import { deepEqual, equal, notDeepEqual, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { MessageType } from "../../../../lib/memberlist/messages/messages.ts";
 import { type NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
@@ -14,6 +14,7 @@ import {
   World,
   type WorldOptions,
 } from "../../../support/fakes/memberlist.ts";
+import { ObservedWorld, overload } from "../worlds.ts";
 
 /** Creates a memberlist with "other" and `helpers` more nodes, and with empty queues. */
 function probing(helpers = 0, chosen: WorldOptions = {}): { world: World; other: NodeState } {
@@ -83,6 +84,8 @@ Deno.test("Prober: an ack lowers the health score, and the delegate receives its
   equal(name, "other");
   equal(Math.round(rttMs), 20);
   deepEqual([...payload], [1, 2]);
+  equal(Math.round(world.memberlist.counters.roundTripMs.sum), 20);
+  deepEqual(world.metrics.valuesOf("memberlist.probeNode"), [20]);
 });
 
 Deno.test("Prober: only the first ack counts, and acks with unknown sequence numbers are ignored (C.10)", () => {
@@ -355,6 +358,7 @@ Deno.test("Prober: in a cluster of two, the other node is probed at every tick",
 
 Deno.test("Prober: dead nodes are removed after gossipToTheDeadMs, and nodes that left after leftMemoryMs (F.1)", () => {
   const world = new World({ isAnswering: true, options: { leftMemoryMs: 100_000, refutableDeaths: false } });
+  world.runFor(20_000);
   world.addNode("stays", 2);
   world.addNode("dies", 3);
   world.addNode("leaves", 4);
@@ -374,7 +378,7 @@ Deno.test("Prober: dead nodes are removed after gossipToTheDeadMs, and nodes tha
 });
 
 Deno.test("Prober: the local node is never removed, even after a leave", () => {
-  const world = new World({ isAnswering: true });
+  const world = new World({ isAnswering: true, options: { leftMemoryMs: 30_000 } });
   world.addNode("other", 2);
   world.memberlist.leave(1000, () => {});
   world.runFor(60_000);
@@ -449,4 +453,134 @@ Deno.test("Prober: among three simulated nodes, a crash is detected after 4 to 8
   ok(cluster.runUntil(() => cluster.allSee(cluster.node(1), "dead"), 20_000));
   const tookMs = cluster.world.clock.nowMs() - crashMs;
   ok(tookMs >= 4_000 && tookMs < 8_000, `${tookMs}`);
+});
+
+Deno.test("Prober: TCP pings need protocol version 3, and only helpers with version 4 are expected to send a nack", () => {
+  const { world } = probing();
+  for (const pMax of [3, 4]) {
+    const vsn = Uint8Array.of(1, pMax, 2, 2, 5, 5);
+    world.receive(alive({ node: `v${pMax}`, addr: Uint8Array.of(127, 0, 0, pMax), vsn }));
+  }
+  world.receive(alive({ incarnation: 2, vsn: Uint8Array.of(1, 3, 2, 2, 5, 5) }));
+  const { ping } = untilPing(world);
+  world.runFor(500);
+  deepEqual(world.takeMessages().flatMap(({ to, indirectPing }) => indirectPing?.nack ? to : []), [
+    "127.0.0.4:7946",
+  ]);
+  equal(world.transport.exchanges.length, 1);
+  world.receive(nack(ping!.seqNo));
+  world.runFor(501);
+  deepEqual([world.memberlist.counters.probesFailed, world.memberlist.healthScore], [1, 0]);
+});
+
+Deno.test("Prober: a pause past the deadline raises the health score, gives no round-trip time, and is not a lost ping", () => {
+  for (const isAcked of [true, false]) {
+    const world = new ObservedWorld();
+    const other = world.addNode("other", 2);
+    const { ping } = untilPing(world);
+    world.pause(1_100);
+    if (isAcked) world.receive(ack(ping!.seqNo));
+    world.runFor(2);
+    deepEqual([world.memberlist.healthScore, world.delegate.pings, other.status], [1, [], NodeStatus.alive]);
+    deepEqual([world.memberlist.unreached.isEmpty, world.observations], [true, []]);
+    equal(world.memberlist.counters.probes, 2, "probing goes on");
+  }
+});
+
+Deno.test("Prober: each probe records its round-trip time, or which of UDP and TCP failed", () => {
+  type Answer = (world: World, seqNo: number) => void;
+  const failTcp = (kind: "refused" | "timeout"): Answer => (world) =>
+    world.transport.exchanges[0]!.sink.onError(new TransportError(kind, kind));
+  const [lost, udp, suspected] = ["onPingLost other", "onUdpFailure other", "onSuspicion other me"];
+  const cases: [Answer, string[]][] = [
+    [(world, seqNo) => world.receive(ack(seqNo, Uint8Array.of(1))), ["onRoundTrip other 600"]],
+    [(world, seqNo) => world.receive(ack(seqNo)), [lost]],
+    [(world, seqNo) => world.transport.exchanges[0]!.sink.onReply(ack(seqNo)), [lost, udp]],
+    [() => {}, [lost, udp, suspected]],
+    [failTcp("timeout"), ["onTcpFailure other timeout", lost, udp, suspected]],
+    // A host that refuses connections is not losing packets.
+    [failTcp("refused"), ["onTcpFailure other refused", udp, suspected]],
+  ];
+  for (const [answer, expected] of cases) {
+    const world = new ObservedWorld();
+    world.addNode("other", 2);
+    const { ping } = untilPing(world);
+    world.runFor(600);
+    answer(world, ping!.seqNo);
+    world.runFor(401);
+    deepEqual(world.observations.map((line) => line.replace(/[\d.]+$/, (ms) => (+ms).toFixed())), expected);
+  }
+});
+
+Deno.test("Prober: a connection that is refused after its probe has ended does not hide the next lost ping", () => {
+  const world = new ObservedWorld();
+  world.addNode("other", 2);
+  untilPing(world);
+  world.runFor(1_100);
+  world.transport.exchanges[0]!.sink.onError(new TransportError("refused", "refused"));
+  world.runFor(2_000);
+  equal(world.observations.filter((line) => line === "onPingLost other").length, 2);
+});
+
+Deno.test("Prober: an overloaded agent waits longer for acks, and counts its probes as degraded", () => {
+  const world = new World({ isAnswering: true, canPause: true, options: { pushPullIntervalMs: 0 } });
+  const other = world.addNode("other", 2);
+  world.runFor(3_000);
+  deepEqual(world.metrics.valuesOf("memberlist.degraded.probe"), []);
+  overload(world);
+  world.runFor(4_000);
+  world.stopAnswering();
+  untilPing(world);
+  world.transport.exchanges.length = 0;
+  world.runFor(4_000);
+  equal(world.transport.exchanges.length, 0, "the direct ping has not timed out");
+  world.runFor(1_100);
+  deepEqual([world.transport.exchanges.length, other.status], [1, NodeStatus.alive]);
+  ok(world.metrics.valuesOf("memberlist.degraded.probe").length > 0);
+});
+
+Deno.test("Prober: a failed probe names another live member that advertises the same address", () => {
+  for (
+    const [host, hasLeft, note] of [
+      [2, false, " (other and twin both advertise 127.0.0.2:7946)"],
+      [2, true, ""],
+      [3, false, ""],
+    ] as const
+  ) {
+    const { world } = probing();
+    untilPing(world);
+    world.addNode("twin", host);
+    if (hasLeft) world.receive(dead("twin", 1, "twin"));
+    world.runFor(1_001);
+    deepEqual(world.logger.matching("Suspect"), [
+      `INFO memberlist: Suspect other has failed, no acks received${note}`,
+    ]);
+  }
+});
+
+Deno.test("Prober: a node that left with an incarnation of 2^31 or more is removed as early as a dead node", () => {
+  const world = new World({ options: { gossipToTheDeadMs: 2_000 } });
+  for (const [name, incarnation] of [["real", 2 ** 31 - 1], ["forged", 2 ** 31]] as const) {
+    world.addNode(name, 2, incarnation);
+    world.receive(dead(name, incarnation, name));
+  }
+  world.runFor(4_000);
+  deepEqual(world.memberlist.nodes.map(({ name }) => name).sort(), ["me", "real"]);
+});
+
+Deno.test("Prober: the order of the probes changes from round to round (SWIM 4.3)", () => {
+  const world = new World({ isAnswering: true });
+  for (let i = 2; i < 8; i++) world.addNode(`n${i}`, i);
+  world.runFor(18_000);
+  const names = world.delegate.pings.map(({ name }) => name);
+  notDeepEqual(names.slice(6, 12), names.slice(12, 18));
+});
+
+Deno.test("Prober: a long pause is followed by a single probe", () => {
+  const { world } = probing(0, { isAnswering: true, canPause: true });
+  untilPing(world);
+  world.runFor(100);
+  world.pause(20_000);
+  world.runFor(100);
+  equal(world.memberlist.counters.probes, 2);
 });
