@@ -3,6 +3,8 @@ import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { Address } from "../../../../lib/base/address.ts";
+import { parseNetwork } from "../../../../lib/base/ip_network.ts";
+import { Timer } from "../../../../lib/base/timer_heap.ts";
 import {
   ack,
   alive,
@@ -10,9 +12,11 @@ import {
   dead,
   failExchange,
   nack,
+  pushPull,
   suspect,
   World,
 } from "../../../support/fakes/memberlist.ts";
+import { ObservedWorld } from "../worlds.ts";
 
 const NEW = Uint8Array.of(127, 0, 0, 3);
 const OLD_ADDRESS = "127.0.0.2:7946";
@@ -57,6 +61,7 @@ Deno.test("address claim: if nobody answers at the old address for two probe tim
   ]);
   deepEqual(world.delegate.take(), ["leave other", "join other"]);
   equal(world.memberlist.counters.conflicts, 0);
+  equal(world.logger.matching(`node other from ${OLD_ADDRESS} to ${NEW_ADDRESS}`).length, 1);
 });
 
 Deno.test("address claim: one probe timeout is enough if the node is dead, or if its process is not at the address", () => {
@@ -198,11 +203,13 @@ Deno.test("checkNamesake() tells whether another node has the local name, after 
     results.push(isRunning);
     world.memberlist.stop();
   });
-  const { seqNo } = world.takeMessages().find(({ to }) => to === NEW_ADDRESS)!.ping!;
+  const { seqNo, at } = world.takeMessages().find(({ to }) => to === NEW_ADDRESS)!.ping!;
+  equal(at, NEW_ADDRESS, "so that this agent does not answer its own ping");
   world.receive(compound(ack(seqNo), suspect("other", 5, "n11"), suspect("other", 5, "n12")));
   deepEqual(results, []);
   world.runFor(1);
   deepEqual(results, [true]);
+  equal(world.memberlist.local.incarnation, 1);
 });
 
 Deno.test("checkNamesake(): if no node answers, the local node announces itself with a higher incarnation", () => {
@@ -212,4 +219,183 @@ Deno.test("checkNamesake(): if no node answers, the local node announces itself 
   world.runFor(1_001);
   deepEqual(results, [false]);
   equal(world.memberlist.local.incarnation, 2);
+});
+
+Deno.test("address claim: a second claim with the same incarnation is told to raise it, unless it only repeats the first", () => {
+  const world = createWorld();
+  world.receive(claim(6));
+  world.takeMessages();
+  world.receive(claim(6));
+  world.receive(alive({ incarnation: 6, addr: NEW, port: 8000 }));
+  deepEqual(world.takeMessages().map(({ to, suspect }) => [to, suspect?.incarnation]), [[
+    "127.0.0.3:8000",
+    6,
+  ]]);
+});
+
+Deno.test("address claim: members that move at the same time are all gossiped, and keep their metadata and versions", () => {
+  const world = createWorld();
+  for (const node of ["other", "n11"]) {
+    const packet = alive({ node, incarnation: 6, addr: NEW, meta: Uint8Array.of(1, 2) });
+    world.receive(packet);
+    packet.fill(0xee); // The transport reuses its buffer.
+  }
+  world.runFor(200);
+  deepEqual(
+    new Set(world.takeMessages().flatMap(({ alive }) => alive?.node ?? [])),
+    new Set(["other", "n11"]),
+  );
+  world.runFor(800);
+  deepEqual([[...world.node("other").meta], world.node("other").versions.pMax], [[1, 2], 5]);
+});
+
+Deno.test("address claim: an agent that is unhealthy or was just paused accepts a move only if the new address answers", () => {
+  for (const doubt of ["unhealthy", "paused"]) {
+    for (const isThere of [true, false]) {
+      const world = new World({ options: { pushPullIntervalMs: 0, suspicionMult: 100 }, canPause: true });
+      world.runFor(2_000);
+      world.addNode("other", 2, 5);
+      if (doubt === "paused") world.pause(5_000);
+      else world.receive(suspect("me", 1, "x"));
+      world.receive(claim());
+      world.runFor(1_010);
+      const { seqNo } = world.takeMessages().find(({ to }) => to === NEW_ADDRESS)!.ping!;
+      if (isThere) world.receive(ack(seqNo));
+      world.runFor(500);
+      equal(world.node("other").address.toString(), isThere ? NEW_ADDRESS : OLD_ADDRESS, doubt);
+      world.takeMessages();
+      world.receive(claim());
+      equal(pingsSent(world), isThere ? 0 : 1, "a claim that was dropped is checked again");
+    }
+  }
+});
+
+Deno.test("address claim: a name conflict is recorded, unless the known member has left during the check", () => {
+  for (const hasLeft of [false, true]) {
+    const world = new ObservedWorld();
+    world.addNode("other", 2, 5);
+    world.receive(claim());
+    if (hasLeft) world.receive(dead("other", 5, "other"));
+    world.transport.exchanges[0]!.sink.onReply(ack(0));
+    deepEqual(world.observations, hasLeft ? [] : [`onNameConflict other ${OLD_ADDRESS} ${NEW_ADDRESS}`]);
+    world.memberlist.stop();
+    equal(world.clock.armedCount, 0);
+  }
+});
+
+Deno.test("address claim: claims about the local node are checked one at a time, even if it is unhealthy, and never gossiped", () => {
+  const world = createWorld();
+  world.receive(suspect("me", 1, "x"));
+  for (const incarnation of [7, 20]) world.receive(alive({ node: "me", addr: NEW, incarnation }));
+  world.runFor(1_000);
+  equal(world.memberlist.local.incarnation, 8);
+  equal(world.takeMessages().some(({ alive }) => alive?.addr[3] === NEW[3]), false);
+});
+
+/** A member of a cluster of seven that has moved, and has just found its old address empty. */
+function moved(): { world: World; pushPulls: string[] } {
+  const world = new World({
+    isAnswering: true,
+    options: { pushPullIntervalMs: 0, gossipToTheDeadMs: 10_000 },
+  });
+  for (let host = 11; host <= 16; host++) world.addNode(`n${host}`, host);
+  const pushPulls: string[] = [];
+  world.transport.onOpened = (exchange) => {
+    if (world.answerStream(exchange)) return true;
+    pushPulls.push(exchange.to);
+    world.clock.arm(new Timer(() => exchange.sink.onReply(pushPull([]))), 1);
+    return true;
+  };
+  world.silent.add("me");
+  world.memberlist.moveTo(Address.fromBytes(NEW, 7946)!);
+  world.runFor(600);
+  return { world, pushPulls };
+}
+
+Deno.test("moveTo(): the agent catches up once, and repeats its address every 5 s until HashiCorp's agents have forgotten the old one", () => {
+  const { world, pushPulls } = moved();
+  // Twice gossipToTheDeadMs and one round of probes are 27 s.
+  const isAnnounced = Array.from({ length: 8 }, () => world.gossipAbout("me", 5_000).length > 0);
+  deepEqual(isAnnounced, [true, true, true, true, true, true, true, false]);
+  world.receive(alive({ node: "me", addr: Uint8Array.of(127, 0, 0, 1) }));
+  deepEqual(
+    world.gossipAbout("me", 10_000),
+    [],
+    "a late message with the old address does not start this again",
+  );
+  equal(pushPulls.length, 1);
+});
+
+Deno.test("moveTo(): leave() and stop() end the repetition of the new address", () => {
+  const { world } = moved();
+  world.memberlist.leave(1_000, () => {});
+  equal(world.gossipAbout("me", 10_000).some(({ alive }) => alive !== undefined), false);
+  const { world: stopped } = moved();
+  stopped.memberlist.stop();
+  equal(stopped.clock.armedCount, 0);
+});
+
+Deno.test("address claim: the leave event of a member that has moved gives the move as its reason", () => {
+  const world = createWorld();
+  const reasons: string[] = [];
+  world.delegate.onLeave = ({ reason }) => void reasons.push(reason.kind);
+  world.receive(claim());
+  world.runFor(1_000);
+  deepEqual(reasons, ["moved"]);
+});
+
+Deno.test("address claim: news that arrives during the check is not overwritten by the claim", () => {
+  const third = Uint8Array.of(127, 0, 0, 4);
+  const cases = [
+    [[alive({ incarnation: 9 })], OLD_ADDRESS],
+    // The claim is still newer, but nobody has checked the third address yet.
+    [[dead("other", 5, "other"), claim(6, third)], "127.0.0.4:7946"],
+  ] as const;
+  for (const [news, address] of cases) {
+    const world = createWorld();
+    world.receive(claim(8));
+    for (const message of news) world.receive(message);
+    world.runFor(1_000);
+    equal(world.node("other").address.toString(), address);
+  }
+});
+
+Deno.test("address claim: a member that is forgotten during the check joins at its new address", () => {
+  const options = { probeIntervalMs: 100, gossipToTheDeadMs: 1, leftMemoryMs: 1, pushPullIntervalMs: 0 };
+  const world = new World({ options, local: { address: Address.fromHost("10.0.0.1", 7946) } });
+  world.addNode("other", 2, 5);
+  world.receive(claim());
+  world.receive(dead("other", 5, "other"));
+  world.runFor(900);
+  equal(world.memberlist.node("other"), undefined);
+  world.runFor(100);
+  equal(world.node("other").address.toString(), NEW_ADDRESS);
+});
+
+Deno.test("address claim: an old incarnation is not corrected at an address that another live member uses", () => {
+  for (const hasLeft of [false, true]) {
+    const world = createWorld();
+    if (hasLeft) world.receive(dead("n11", 1, "n11"));
+    world.receive(claim(1, Uint8Array.of(127, 0, 0, 11)));
+    deepEqual(world.takeMessages().map(({ suspect }) => suspect?.node), hasLeft ? ["other"] : []);
+  }
+});
+
+Deno.test("address claim: a push/pull that lists the local node as dead is a claim only if it has another address", () => {
+  for (const [host, pinged] of [[3, [NEW_ADDRESS]], [1, []]] as const) {
+    const world = createWorld();
+    const entry = { name: "me", addr: Uint8Array.of(127, 0, 0, host), state: NodeStatus.dead };
+    world.exchange(Address.fromHost("127.0.0.11", 7946), pushPull([entry]));
+    deepEqual(world.takeMessages().flatMap(({ ping, to }) => ping === undefined ? [] : to), pinged);
+    equal(world.memberlist.counters.refutes, 1);
+  }
+});
+
+Deno.test("address claim: an address outside the allowed networks is refused without a ping, even for the local node", () => {
+  const world = createWorld({ allowedNetworks: [parseNetwork("127.0.0.0/24")] });
+  for (const node of ["other", "me"]) {
+    world.receive(alive({ node, incarnation: 6, addr: Uint8Array.of(127, 0, 1, 3) }));
+    equal(world.logger.matching(`Member ${node} refused`).length, 1);
+  }
+  deepEqual(world.takeMessages(), []);
 });

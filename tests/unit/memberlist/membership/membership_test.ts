@@ -2,7 +2,6 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address, toV4Mapped } from "../../../../lib/base/address.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
-import type { MemberlistEngine } from "../../../../lib/memberlist/engine.ts";
 import { Keyring } from "../../../../lib/memberlist/network/keyring.ts";
 import { Membership } from "../../../../lib/memberlist/membership/membership.ts";
 import { createAlive } from "../../../../lib/memberlist/messages/messages.ts";
@@ -17,16 +16,21 @@ import {
   messagesOf,
   ping,
   pushPull,
+  type RecordingDelegate,
+  type RecordingLogger,
   SERF_VSN,
   suspect,
   World,
 } from "../../../support/fakes/memberlist.ts";
+import { ObservedWorld } from "../worlds.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 const ME = { node: "me", addr: Uint8Array.of(127, 0, 0, 1), meta: Uint8Array.of(0xff, 0x80) };
 
 /** Creates a {@linkcode Membership} without the other parts of memberlist. */
-function createMembership(table: NodeTable): { engine: MemberlistEngine; membership: Membership } {
+function createMembership(
+  table: NodeTable,
+): { engine: ReturnType<typeof createEngine>; membership: Membership } {
   const engine = createEngine(table);
   const membership = new Membership(engine, new PacketSender(engine, new Label(""), undefined));
   membership.self.announceAlive();
@@ -92,10 +96,12 @@ Deno.test("alive: if the same incarnation has other metadata, the node itself re
   const world = new World({ options: { probeIntervalMs: 1e9, pushPullIntervalMs: 0 } });
   const known = { node: "b", addr: Uint8Array.of(127, 0, 0, 2), incarnation: 3, meta: Uint8Array.of(1) };
   world.receive(alive(known));
+  world.addNode("c", 3);
   world.runFor(60_000);
   world.transport.take();
   const other = alive({ ...known, meta: Uint8Array.of(2) });
   world.receive(alive(known));
+  world.receive(alive({ ...known, incarnation: 2, meta: Uint8Array.of(2) }));
   world.receive(other);
   const sent = world.transport.take();
   deepEqual(sent.map(({ to }) => to.toString()), ["127.0.0.2:7946"]);
@@ -169,6 +175,10 @@ Deno.test("alive: an address of other than 4 or 16 bytes, or an empty name, is m
   world.receive(alive({ node: "" }));
   equal(world.memberlist.nodeCount, 1);
   equal(world.memberlist.counters.malformed, 6);
+  deepEqual(world.logger.matching("Ignoring").slice(-2), [
+    "WARN memberlist: Ignoring an alive message for 'other' because its address has 17 bytes",
+    "WARN memberlist: Ignoring an alive message for '' because its name is empty",
+  ]);
 });
 
 Deno.test("alive: names and metadata of more than 512 bytes are malformed", () => {
@@ -283,7 +293,8 @@ Deno.test("alive: another node can take the name of one that left, after it has 
   world.receive(alive({ incarnation: 1, ...moved }));
   deepEqual(world.delegate.take(), [], "the message can be older than the leave");
   const [told] = world.takeMessages().filter(({ dead }) => dead?.node === "other");
-  deepEqual([told?.to, told?.dead?.incarnation, told?.dead?.from], ["127.0.0.3:8000", 50, "other"]);
+  equal(told?.to, "127.0.0.3:8000");
+  deepEqual(told?.dead, { incarnation: 50, node: "other", from: "other", refused: false });
   world.receive(alive({ incarnation: 51, ...moved }));
   deepEqual(world.delegate.take(), ["join other"]);
   equal(node.address.toString(), "127.0.0.3:8000");
@@ -657,4 +668,146 @@ Deno.test("dead: a node that has returned and left again stays gone, if its aliv
     world.receive(alive({ incarnation: 3 }));
     deepEqual(world.delegate.take(), ["join other"]);
   }
+});
+
+Deno.test("dead: a report about a suspected node is passed on only if it has a higher incarnation", () => {
+  const world = new World({ options: { probeIntervalMs: 1e9, pushPullIntervalMs: 0 } });
+  world.addNode("other", 2, 3);
+  world.receive(suspect("other", 3, "x"));
+  world.runFor(5000);
+  world.receive(dead("other", 3, "y"));
+  deepEqual(world.gossipAbout("other"), []);
+  world.receive(dead("other", 4, "y"));
+  deepEqual(world.gossipAbout("other")[0]!.suspect, {
+    incarnation: 4,
+    node: "other",
+    from: "y",
+    refused: false,
+  });
+});
+
+Deno.test("each change of status records its reason, and is counted in the metrics", () => {
+  const cases: [(world: World) => void, object, string][] = [
+    [(world) => world.receive(suspect("other", 1, "x")), { kind: "reported", by: "x" }, "suspect"],
+    [(world) => world.receive(dead("other", 1, "x")), { kind: "reported", by: "x" }, "suspect"],
+    [(world) => world.runFor(2_000), { kind: "unanswered", by: "me" }, "suspect"],
+    [(world) => world.memberlist.suspect("other"), { kind: "doubted", by: "me" }, "suspect"],
+    [(world) => mergeState(world, [{ state: NodeStatus.dead }]), { kind: "listedGone", by: "me" }, "suspect"],
+    [(world) => world.receive(dead("other", 1, "other")), { kind: "farewell", by: "other" }, "dead"],
+    [(world) => world.receive(alive({ incarnation: 2 })), { kind: "announced" }, "alive"],
+  ];
+  for (const [change, reason, metric] of cases) {
+    const world = new World();
+    const node = world.addNode("other", 2);
+    world.metrics.entries.length = 0;
+    change(world);
+    deepEqual(node.reason, reason);
+    deepEqual(world.metrics.valuesOf(`memberlist.msg.${metric}`), [1]);
+    deepEqual(world.logger.matching("its process has ended"), []);
+  }
+});
+
+Deno.test("suspicions, refutations and incompatible versions are recorded for the diagnosis", () => {
+  const world = new ObservedWorld();
+  for (let i = 2; i < 6; i++) world.addNode(i === 2 ? "other" : `n${i}`, i);
+  for (const from of ["x", "x", "y"]) world.receive(suspect("other", 1, from));
+  for (const incarnation of [2, 3]) world.receive(alive({ incarnation }));
+  world.receive(alive({ node: "new", vsn: Uint8Array.of(1, 9, 9, 2, 5, 5) }));
+  deepEqual(world.observations, [
+    "onSuspicion other x",
+    "onSuspicion other y",
+    "onRefutation other",
+    "onRefusal version 127,0,0,2 new",
+  ]);
+  equal(world.logger.matching("'new' because protocol version(s) are wrong: [1 9 9 2 5 5]").length, 1);
+});
+
+Deno.test("alive: only a dead node counts as returned, and an update keeps the time of the last change of status", () => {
+  const cases = [[[], 0, 0], [[suspect("other", 1, "x")], 0, 10], [[dead("other", 1, "other")], 0, 10], [
+    [dead("other", 1, "x")],
+    1,
+    10,
+  ]] as const;
+  for (const [messages, returns, changedMs] of cases) {
+    const world = new World(WITHOUT_REFUTABLE_DEATHS);
+    const node = world.addNode("other", 2);
+    for (const message of messages) world.receive(message);
+    world.runFor(10);
+    world.receive(alive({ incarnation: 2 }));
+    deepEqual([world.memberlist.counters.returns, node.statusChangeMs], [returns, changedMs]);
+  }
+});
+
+Deno.test("alive: a refutation is passed on at once, but a join waits for the next round of gossip", () => {
+  const world = new World({ options: { probeIntervalMs: 1e9, gossipIntervalMs: 1e6 } });
+  world.addNode("listener", 3);
+  world.runFor(1_000);
+  world.addNode("other", 2);
+  deepEqual(world.gossipAbout("other"), []);
+  world.receive(alive({ incarnation: 2 }));
+  ok(world.gossipAbout("other").length > 0);
+});
+
+Deno.test("outdated suspect and dead messages cause a ping only if another member has missed a leave", () => {
+  const cases = [
+    [suspect("left", 2, "peer"), ["left"]],
+    [suspect("left", 2, "me"), []],
+    [suspect("failed", 2, "peer"), []],
+    [suspect("peer", 1, "peer"), []],
+    [dead("me", 0, "peer"), []],
+  ] as const;
+  for (const [message, pinged] of cases) {
+    const world = new World({
+      options: { probeIntervalMs: 1e9, pushPullIntervalMs: 0, refutableDeaths: false },
+    });
+    ["peer", "left", "failed"].forEach((name, i) => world.addNode(name, i + 2, 2));
+    world.receive(dead("left", 2, "left"));
+    world.receive(dead("failed", 2, "peer"));
+    world.runFor(5_000);
+    world.transport.take();
+    world.receive(message);
+    world.runFor(100);
+    deepEqual(world.takeMessages().map(({ ping }) => ping?.node), pinged);
+  }
+});
+
+Deno.test("push/pull: Serf learns which nodes the received state lists as left, with their incarnations", () => {
+  const world = new World();
+  const listed: unknown[] = [];
+  Object.assign(world.delegate, { onListedLeft: (...values: unknown[]) => listed.push(values) });
+  mergeState(world, [{ name: "d", state: NodeStatus.dead }, {
+    name: "l",
+    state: NodeStatus.left,
+    incarnation: 4,
+  }]);
+  deepEqual(listed, [["l", 4]]);
+});
+
+Deno.test("dead: with suspicionMult 0, a report applies at once", () => {
+  const world = new World({ options: { suspicionMult: 0 } });
+  const node = world.addNode("other", 2);
+  world.receive(dead("other", 1, "x"));
+  equal(node.status, NodeStatus.dead);
+});
+
+Deno.test("alive: a full table evicts a node that never answered, ends its suspicion, and is searched once per second", () => {
+  const { engine, membership } = createMembership(new NodeTable(new SeededRandom(1), 2));
+  const { clock, table } = engine;
+  const message = { ...createAlive(), incarnation: 1, addr: Uint8Array.of(127, 0, 0, 2), vsn: SERF_VSN };
+  membership.onAlive({ ...message, node: "a" });
+  membership.onSuspect({ node: "a", incarnation: 1, from: "x", refused: false });
+  table.change(table.get("a")!, { hasAnswered: true });
+  membership.onAlive({ ...message, node: "b" });
+  table.change(table.get("a")!, { hasAnswered: false });
+  clock.runFor(999);
+  membership.onAlive({ ...message, node: "c" });
+  clock.runFor(1);
+  membership.onAlive({ ...message, node: "d" });
+  clock.runFor(60_000);
+  deepEqual((engine.delegate as RecordingDelegate).take(), ["join me", "join a", "evict a", "join d"]);
+  deepEqual(table.nodes.map(({ name }) => name).sort(), ["d", "me"]);
+  deepEqual([engine.counters.nodesRefused, engine.counters.nodesEvicted], [2, 1]);
+  deepEqual((engine.logger as RecordingLogger).matching("is full"), [
+    "WARN memberlist: The node table is full (2): all its nodes have answered a ping, so new nodes are ignored",
+  ]);
 });

@@ -34,7 +34,8 @@ Deno.test("a member that starts after a death does not add the node for an old a
 });
 
 Deno.test("a node that was only suspected, or could not refute its end, is added at once", () => {
-  for (const world of [afterEntry(NodeStatus.suspect, 3), afterEntry(NodeStatus.left, 0xffffffff)]) {
+  const forged = [2 ** 31, 0xffffffff].map((incarnation) => afterEntry(NodeStatus.left, incarnation));
+  for (const world of [afterEntry(NodeStatus.suspect, 3), ...forged]) {
     world.receive(alive({ incarnation: 3 }));
     deepEqual(world.delegate.take(), ["join other"]);
   }
@@ -68,4 +69,14 @@ Deno.test("Tombstones keeps the highest incarnation of a node, and a bounded num
   equal(tombstones.of("a"), 5);
   for (let i = 0; i < 5_000; i++) tombstones.onListed(`n${i}`, 1, true);
   deepEqual([tombstones.of("a"), tombstones.of("n4999")], [0, 1]);
+});
+
+Deno.test("a node that left and was forgotten joins at once when it restarts", () => {
+  const world = new World({ options: { gossipToTheDeadMs: 1_000, leftMemoryMs: 1_000 } });
+  world.addNode("other", 2, 3);
+  world.receive(dead("other", 3, "other"));
+  world.runFor(3_000);
+  world.delegate.take();
+  world.receive(alive({ incarnation: 1 }));
+  deepEqual(world.delegate.take(), ["join other"]);
 });

@@ -24,6 +24,7 @@ Deno.test("isCompatible() accepts agents of all Serf protocols (C.9)", () => {
     }
   }
   equal(isCompatible(Uint8Array.of(...SERF_VSN, 9), LOCAL), true);
+  equal(isCompatible(Uint8Array.of(2, 2, 2, 5, 5, 5), LOCAL), true, "both ends of a range are included");
 });
 
 Deno.test("isCompatible() refuses invalid versions, and versions that one of the two nodes does not support", () => {
@@ -37,6 +38,7 @@ Deno.test("isCompatible() refuses invalid versions, and versions that one of the
     "range without the local Serf protocol": [1, 5, 2, 2, 4, 4],
     "version that the local node does not support": [1, 9, 6, 2, 5, 5],
     "Serf protocol that the local node does not support": [1, 5, 2, 2, 9, 6],
+    "Serf protocol that is too old for the local node": [1, 5, 2, 1, 5, 1],
   };
   for (const [what, vsn] of Object.entries(refused)) {
     equal(isCompatible(Uint8Array.from(vsn), LOCAL), false, what);
