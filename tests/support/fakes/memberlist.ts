@@ -306,7 +306,7 @@ export class World {
   }
 
   /** Delivers a request on a stream. @returns the reply. */
-  exchange(from: Address, request: Uint8Array, stream = new FakeStream()): Uint8Array | null {
+  exchange(from: Address, request: Uint8Array, stream = new FakeStream()) {
     return this.memberlist.onExchange(from, request, stream);
   }
 
