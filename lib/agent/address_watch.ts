@@ -175,8 +175,6 @@ export class AddressWatch {
     const isNear = neighborTest(this.#own!);
     const distant: Address[] = [];
     for (const peer of this.#moves.peers?.() ?? []) {
-      // Skip this member, and others on this host, which have the same problem.
-      if (sameIp(peer.ip, this.#memberlist.local.ip)) continue;
       if (isNear(peer)) return [];
       distant.push(peer);
     }
@@ -191,9 +189,12 @@ export class AddressWatch {
   async #moveToPeers(interfaces: readonly InterfaceAddress[]): Promise<void> {
     const own = this.#own!;
     const usable = interfaces.filter((entry) => mayReplace(entry, own));
-    const withPeers = usable.filter((entry) =>
-      !isContainerBridge(entry) && this.#distantPeers.some(neighborTest(entry))
-    );
+    const withPeers = usable.filter((entry) => {
+      // A subnet that includes the current address, like a VPN's /8 or a floating IP's /24, is not another LAN.
+      const isNear = neighborTest(entry);
+      return !isContainerBridge(entry) && !isNear(this.#memberlist.local.address) &&
+        this.#distantPeers.some(isNear);
+    });
     if (withPeers.length === 0) return;
     const { interfaceName } = await this.#platform.defaultRoute();
     const preferred = [interfaceName, this.#firstInterface].map((name) => choosePrivate(usable, name));

@@ -122,10 +122,17 @@ for (
     ["a VPN whose subnet includes the LAN takes the default route", PEER, at("tun0", "10.8.0.2", 8), ETH0],
     ["a dock in the same subnet takes the default route", PEER, at("eth1", "10.1.0.4"), ETH0],
     ["a VPN takes the default route in a routed cluster", ROUTED, at("tun0", "10.8.0.2"), ETH0],
+    [
+      "a VPN whose subnet includes a routed cluster takes the default route",
+      ROUTED,
+      at("tun0", "10.8.0.2", 8),
+      ETH0,
+    ],
+    ["an unlabeled floating address appears", ROUTED, ETH0, at("eth0", "10.2.0.3", 8)],
     ["its peer is on a VPN without the default route", ROUTED, ETH0, at("wg0", "10.2.0.3", 16)],
     ["its peer is in the subnet of a secondary address", ROUTED, ETH0, at("eth0", "10.2.0.3")],
     ["its peer is in the subnet of a container bridge", ROUTED, at("docker0", "10.2.0.3"), ETH0],
-    ["its peer is near a floating address", ROUTED, ETH0, { ...at("eth0", "10.2.0.3", 8), label: "eth0:1" }],
+    ["its peer is near a floating address", ROUTED, ETH0, { ...at("eth0", "10.2.0.3", 16), label: "eth0:1" }],
     ["a modem with its peer's address takes the default route", ROUTED, at("wwan0", ROUTED), ETH0],
   ]
 ) {
@@ -141,7 +148,7 @@ for (
 for (
   const [title, ...addresses] of [
     ["a VPN with its peer takes the default route", at("tun0", "10.2.0.3"), ETH0],
-    ["an unlabeled floating address appears in its peer's subnet", ETH0, at("eth0", "10.2.0.3", 8)],
+    ["an unlabeled floating address appears in its peer's subnet", ETH0, at("eth0", "10.2.0.3", 16)],
   ]
 ) {
   Deno.test(`An agent keeps an address that has worked if ${title}, even once the peer is down`, async () => {
