@@ -21,9 +21,10 @@ export async function unitCommandLine(fallback: readonly string[], platform: Pla
       throw new UnclearUnit(`its description could not be read (${errorText(error)})`);
     });
     const commandLine = parse(agentArguments(new TextDecoder().decode(bytes), platform.files));
-    // `ExecStartPre` may create it, or it may be a credential, or be in the unit's private /tmp.
-    const absent = commandLine.configPaths?.find((path) =>
-      attempt(() => platform.files.stat(path) === undefined)
+    // `ExecStartPre` may create a file, or it may be a credential, or be in the unit's private /tmp.
+    const { configPaths = [], keyringFile } = commandLine;
+    const absent = [...configPaths, keyringFile].find((path) =>
+      path && attempt(() => platform.files.stat(path) === undefined)
     );
     if (absent !== undefined) throw new UnclearUnit(`${absent} does not exist at the moment`);
     return commandLine;

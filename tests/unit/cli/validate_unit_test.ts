@@ -170,6 +170,7 @@ Deno.test("validate says so, and checks the given files, if it cannot tell what 
     [{ shown: `${shown} -snapshot=\${STATE_DIRECTORY}/s` }, "uses $STATE_DIRECTORY"],
     [{ shown: `${shown} -advertise=\${IP}:7946` }, "uses $IP"],
     [{ shown: `${shown} -config-file=/run/generated.json` }, "/run/generated.json does not exist"],
+    [{ shown: `${shown} -keyring-file=/tmp/keys` }, "/tmp/keys does not exist"],
     [{ shown, properties: "AmbientCapabilities=cap_chown cap_dac_override" }, "sets AmbientCapabilities."],
     ...settings.map((
       properties,
