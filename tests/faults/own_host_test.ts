@@ -7,23 +7,25 @@ import { HostPair, KEY_FLAGS } from "../support/host_pair.ts";
 
 const ignore = OURS === undefined || !CAN_FILTER;
 const UDP = "udp-outbound-blocked one";
+const TCP = "tcp-outbound-blocked one";
 const FIREWALLS = [
-  "udp dport 7946 drop",
-  "th dport 7946 drop",
-  "tcp dport 7946 reject with tcp reset; udp dport 7946 reject",
-];
+  ["udp dport 7946 drop", [UDP]],
+  ["th dport 7946 drop", [UDP, TCP]],
+  ["tcp dport 7946 reject with tcp reset; udp dport 7946 reject", [UDP, TCP]],
+] as const;
 
 for (const [kind, key] of Object.entries(KEY_FLAGS)) {
-  for (const rules of FIREWALLS) {
+  for (const [rules, expected] of FIREWALLS) {
     const name = `${kind}, the log and the doctor name the host whose firewall has the rule '${rules}'`;
     Deno.test({ name, ignore }, async () => {
       await using pair = await HostPair.create();
       await pair.start("one", [OURS!], key);
       await pair.start("two", [OURS!], [...key, "-join=10.7.0.1"]);
       await pair.filterOutput("one", rules);
-      const [finding] = await pair.finds("one", [UDP]);
+      // Without a connection, `one` knows that its peer is running only if a ping arrives during the diagnosis.
+      const [finding] = await pair.finds("one", [UDP], expected[1]);
       match(finding!.text, /^one .* cannot send UDP packets to two: its own firewall refuses them/);
-      await pair.finds("two", [UDP]);
+      await pair.finds("two", expected);
       const lines = pair.agents.get("one")!.stdout.match(/Failed to send UDP.*/g) ?? [];
       equal(lines.length, 1, lines.join("\n"));
       match(lines[0]!, /write udp 10\.7\.0\.2:7946: sendto: operation not permitted\. .* firewall$/);

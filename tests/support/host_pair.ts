@@ -60,13 +60,13 @@ export class HostPair {
 
   /**
    * Runs the doctor. Ignores warnings, which a busy machine can cause.
-   * @param expected `CODE MEMBERS` of all errors.
+   * @param expected `CODE MEMBERS` of all errors, except for `optional`.
    */
-  async finds(host: Host, expected: readonly string[]): Promise<readonly Finding[]> {
+  async finds(host: Host, expected: readonly string[], optional = ""): Promise<readonly Finding[]> {
     const { findings }: Diagnosis = JSON.parse(await this.run(host, `${OURS} doctor -format=json || true`));
     const errors = findings.filter(({ severity }) => severity === "error");
     const found = errors.map(({ code, members }) => `${code} ${members}`);
-    deepEqual(found, expected, JSON.stringify(findings));
+    deepEqual(found.filter((each) => each !== optional), expected, JSON.stringify(findings));
     return errors;
   }
 

@@ -188,7 +188,7 @@ function closedForTcp(facts: ReportIndex, name: string, canConnect: boolean): Fi
   };
 }
 
-function cannotConnect(facts: ReportIndex, name: string, peers: readonly string[]): Finding {
+export function cannotConnect(facts: ReportIndex, name: string, peers: readonly string[]): Finding {
   const port = portOf(facts.addressOf(name));
   return {
     code: "tcp-outbound-blocked",

@@ -2,13 +2,14 @@
  * Finds hosts whose own firewall refuses the agent's packets. The sender's system reports that as an error, so this rule
  * can name the host even in a cluster of two, where the pings alone would point to the other end.
  */
-import { isSendForbidden } from "../../base/error_kinds.ts";
+import { isSendForbidden, isUnanswered } from "../../base/error_kinds.ts";
 import { listNames, portOf } from "../../base/human_text.ts";
 import { advise } from "../advice.ts";
 import type { Conclusion } from "../conclusion.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
-import { overUdp } from "./link_results.ts";
+import { overAny, overTcp, overUdp } from "./link_results.ts";
+import { cannotConnect } from "./links.ts";
 
 export function ownFirewalls(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests();
@@ -21,12 +22,13 @@ export function ownFirewalls(facts: ReportIndex): Conclusion {
       !tests.some((test) => test.from === name && overUdp(test)));
   const unanswered = tests.filter((test) => !overUdp(test) && isAffected(test.to, test.from));
   return {
-    findings: hosts.map(([name, own]) => udpFinding(facts, name, own)),
+    findings: hosts.flatMap((
+      [name, own],
+    ) => [udpFinding(facts, name, own), ...tcpFindings(facts, name, own)]),
     explains: { tests: [...refused, ...unanswered] },
   };
 }
 
-/** The advice covers TCP too, because a failed connection does not show which end blocked it. */
 function udpFinding(facts: ReportIndex, name: string, refused: readonly TestedLink[]): Finding {
   const peers = listNames(refused.map(({ to }) => to).sort());
   return {
@@ -39,4 +41,15 @@ function udpFinding(facts: ReportIndex, name: string, refused: readonly TestedLi
     } in the firewall on ${name}. If no rule blocks them, check \`dmesg\` for a full conntrack table.`,
     members: [name],
   };
+}
+
+/** The later rules judge the host's connections, unless this rule has explained all of its tests. */
+function tcpFindings(facts: ReportIndex, name: string, refused: readonly TestedLink[]): Finding[] {
+  const own = facts.unexplainedTests().filter(({ from }) => from === name);
+  if (own.some((test) => !refused.includes(test) || overTcp(test) || isUnanswered(test.tcpError))) return [];
+  // A connection that the firewall blocks looks like one to a dead peer.
+  const running = refused.map(({ to }) => to).filter((peer) =>
+    facts.hearersOf(peer).length > 0 || facts.tests.some((test) => test.to === peer && overAny(test))
+  );
+  return running.length === 0 ? [] : [cannotConnect(facts, name, running)];
 }

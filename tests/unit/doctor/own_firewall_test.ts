@@ -40,8 +40,8 @@ Deno.test("the doctor names the host whose firewall refuses its packets, from ei
     for (const self of ["a", "b"]) {
       deepEqual(codes(names, self, MUTE), [UDP]);
       deepEqual(codes(names, self, MUTE, { udpError: "sendto: permission denied" }), [UDP]);
-      deepEqual(codes(names, self, { ...MUTE, tcp: noTcp("a", "out") }), [UDP]);
-      deepEqual(codes(names, self, { ...MUTE, tcp: rejecting }), [UDP]);
+      deepEqual(codes(names, self, { ...MUTE, tcp: noTcp("a", "out") }), [UDP, TCP]);
+      deepEqual(codes(names, self, { ...MUTE, tcp: rejecting }), [UDP, TCP]);
     }
   }
   deepEqual(codes("abcdef", "b", MUTE, { untested: "def" }), [UDP]);
@@ -59,10 +59,12 @@ Deno.test("the doctor blames no firewall for another error, or if a later ping w
   deepEqual(codes("ab", "a", MUTE, { udpError: "sendto: no buffer space available" }), ["link-blocked ab"]);
 });
 
-Deno.test("the doctor does not blame a firewall that refuses UDP for failed connections too", () => {
+Deno.test("the doctor says that a firewall also blocks TCP only if a running peer cannot be connected to", () => {
   deepEqual(codes("ab", "a", { udp: () => 0, tcp: () => TIMEOUT }), [UDP]);
   deepEqual(codes("ab", "a", { ...MUTE, tcp: () => "read tcp: i/o timeout" }), [UDP]);
-  deepEqual(codes("ab", "a", { ...MUTE, tcp: noTcp("b", "in") }), [UDP]);
+  // Only c knows that b is running.
+  const faults: Faults = { udp: () => 0, tcp: noTcp("a", "out") };
+  deepEqual(codes("abc", "c", faults).filter((code) => code.endsWith(" a")), [UDP, TCP]);
   // Only a member that a hasn't tested is running.
   const dead: Faults = { udp: () => 0, tcp: (from, to) => from === "a" || to === "b" ? TIMEOUT : "" };
   deepEqual(codes("abc", "c", dead, { untested: "c" }), [UDP, "host-unreachable b"]);
