@@ -16,6 +16,12 @@ const RESET_CODES: readonly unknown[] = [
   Deno.build.os === "darwin" ? "EINVAL" : "",
 ];
 
+/**
+ * Deno 2.9 can accept hundreds of waiting connections before it reads from any of them. Without a short pause, a flood
+ * would evict a connection whose request has already arrived.
+ */
+const ACCEPTS_PER_PAUSE = 32;
+
 /** Waits for the next connection. Tries again after an error. @returns null once the listener is closed. */
 export async function acceptNext<Conn extends Deno.Conn>(
   listener: { accept(): Promise<Conn> },
@@ -44,5 +50,12 @@ export function listen(hostname: string, port: number): Promise<TcpListener & { 
 
 /** The listener of the gossip transport. */
 export function tcpListener(listener: Deno.TcpListener): TcpListener {
-  return { accept: () => acceptNext(listener), close: () => closeQuietly(listener) };
+  let count = 0;
+  return {
+    async accept() {
+      if (++count % ACCEPTS_PER_PAUSE === 0) await pause(1);
+      return await acceptNext(listener);
+    },
+    close: () => closeQuietly(listener),
+  };
 }
