@@ -209,6 +209,7 @@ export const RPC_COMMANDS = {
     request: record({
       name: ["Name", text],
       payload: ["Payload", payload],
+      keepFrom: ["KeepFrom", optional(text)],
       ...ROLLOUT_FIELDS,
     }),
     audit: (request: AuditedRequest & { dryRun: boolean }, describe) =>

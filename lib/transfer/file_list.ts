@@ -39,10 +39,13 @@ export function hexOf(hash: Uint8Array): string {
   return Buffer.from(hash).toString("hex");
 }
 
+/** A text that is equal for files with equal contents, or undefined if the list lacks the file. */
+export function contentOf({ files }: FileList, name: string): string | undefined {
+  return files.find((file) => file.name === name)?.pieces.map(({ hash }) => hash).join("");
+}
+
 /** The names of the files that were added, removed or modified between two lists. */
 export function changedNames(a: FileList, b: FileList): string[] {
-  const contentOf = ({ files }: FileList, name: string) =>
-    files.find((file) => file.name === name)?.pieces.map(({ hash }) => hash).join("");
   const names = new Set([...a.files, ...b.files].map(({ name }) => name));
   return [...names].filter((name) => contentOf(a, name) !== contentOf(b, name));
 }

@@ -17,7 +17,7 @@ import { readRequest } from "../deploy/option_flags.ts";
 import { printable, readFormat } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
 import { askForApps } from "./app_state.ts";
-import { commonRun, requireNoBadMark, requireRepair, rethrowForRestart } from "./restart_guards.ts";
+import { commonRun, requireNoBadMark, requireRepair } from "./restart_guards.ts";
 import { withRestartHints } from "./restart_hints.ts";
 
 const PLAN_ERROR = "Error planning the restart";
@@ -50,8 +50,10 @@ async function planRestart(
 ): Promise<{ run: RunGroup; selection: RolloutPlan }> {
   const request = { ...readRequest(context), name, dryRun: true };
   const preview = (run: RunGroup, changes = {}) =>
-    orFail(PLAN_ERROR, client.ask("rollout", { ...request, payload: payloadIn(run), ...changes }))
-      .catch(rethrowForRestart);
+    orFail(
+      PLAN_ERROR,
+      client.ask("rollout", { ...request, payload: payloadIn(run), keepFrom: run.files, ...changes }),
+    );
   const { apps: [app], deployed } = await askForApps(client, name);
   if (deployed.rollouts.some(({ end }) => end === undefined)) {
     throw new CommandFailure(
@@ -80,7 +82,7 @@ async function findSelection(
   runs: readonly RunGroup[],
   preview: (run: RunGroup, changes: { keepFiles: boolean }) => Promise<RolloutPlan>,
 ): Promise<RolloutPlan> {
-  const samples = new Map(runs.map((run) => [run.payload, run]));
+  const samples = new Map(runs.map((run) => [`${run.payload} ${run.files}`, run]));
   let failure: unknown;
   for (const keepFiles of [false, true]) {
     for (const run of samples.values()) {

@@ -1,5 +1,4 @@
 /** Guards that stop `serf app restart` if its rollout would do more than restart the processes. */
-import { errorText } from "../../base/error_text.ts";
 import { listNames } from "../../base/human_text.ts";
 import { rolloutCommand, selectionFlags } from "../../deploy/model/advised_command.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
@@ -37,22 +36,9 @@ export function commonRun({ name, hosts }: AppState, plan: RolloutPlan): RunGrou
 
 /** @param plan the plan of a rollout with `-keep-files`. @throws {CommandFailure} */
 export function requireRepair(run: RunGroup, plan: RolloutPlan): void {
-  if (plan.isRepair && plan.kept?.from.split("@").at(-1) === run.files) return;
-  throw notRepair(versionText(run));
-}
-
-/**
- * `-keep-files` asks for files if the targets' good version is not the running one, or if a change is unfinished. A
- * restart cannot send files, so it needs different advice. Other errors are rethrown as they are.
- */
-export function rethrowForRestart(error: unknown): never {
-  const asksForFiles = /Add -file=|pass all files without -keep-files/.test(errorText(error));
-  throw asksForFiles ? notRepair("The running version") : error;
-}
-
-function notRepair(version: string): CommandFailure {
-  const cause = printable`${version} failed, was rolled back or is outdated on a selected host`;
-  return new CommandFailure(
+  if (plan.isRepair && !plan.isRollbackUnfinished && plan.kept?.from.split("@").at(-1) === run.files) return;
+  const cause = printable`${versionText(run)} failed, was rolled back or is outdated on a selected host`;
+  throw new CommandFailure(
     `${cause}, so a restart would release it again. Run 'serf doctor', and finish the rollout or rollback first`,
   );
 }

@@ -184,11 +184,20 @@ function hasKeptVersion({ hasNotBegun, failure }: HostResult): boolean {
   return hasNotBegun ?? isPrepareFailure(failure);
 }
 
-/** Warns that the retained payload differs from the one that was just rolled out. */
-export function stillRetainedText(retained: RetainedValue): string {
-  const advice = "To replace it, roll out to all hosts with -retain";
+/**
+ * Warns that the retained version differs from the one that was just rolled out.
+ * @param deployed the payload in base64, if the rollout succeeded on all hosts.
+ */
+export function stillRetainedText(retained: RetainedValue, deployed?: string): string {
+  const command = rolloutCommand(
+    ["-retain", "-skip-current"],
+    retained.name,
+    deployed === undefined ? {} : { payload: deployed },
+  );
+  const advice = command === undefined ? "roll out to all hosts with -retain" : `run: ${command}`;
+  const what = `'${shortPayload(retained)}'${deployed === retained.payload ? " with its earlier files" : ""}`;
   return printableLine(
-    `Warning: '${shortPayload(retained)}' is still retained, so new hosts will get it. ${advice}`,
+    `Warning: ${what} is still retained, so new hosts will get it. To replace it, ${advice}`,
   );
 }
 

@@ -130,7 +130,7 @@ async function run(
     // alone isn't enough: it is also 1 if every host rolled back but the bad retained value could not be replaced.
     const hasOnlyBadValue = back?.plan.wayBack?.keepsBadValue && !backOutcome?.hasFailure;
     if (backOutcome?.exitCode !== 1 || hasOnlyBadValue) {
-      await warnOfOtherValue(context, request, back?.plan, follower);
+      await warnOfOtherValue(context, request, back?.plan ?? plan, exitCode, follower);
     }
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);
@@ -143,15 +143,16 @@ async function run(
 
 /**
  * Warns if, after a rollout, the retained value differs from the version that the command left on the hosts.
- * @param back the plan of the automatic rollback, if there was one.
+ * @param plan the plan of the automatic rollback if there was one, or else of the rollout.
  */
 async function warnOfOtherValue(
   { platform: { ui } }: CommandContext,
-  { name, payload, retain }: Request,
-  back: RolloutPlan | undefined,
+  { name, payload, retain, filterNodes, filterTags }: Request,
+  plan: RolloutPlan,
+  exitCode: number,
   follower: RolloutFollower,
 ): Promise<void> {
-  const wayBack = back?.wayBack;
+  const { wayBack, isOtherSetRetained } = plan;
   // For `serf rollback` and rollouts with -retain, the summary already says what happened to the retained value.
   if (payload === undefined || retain && wayBack === undefined) return;
   const installed = wayBack === undefined
@@ -161,7 +162,10 @@ async function warnOfOtherValue(
   if (value === undefined) return;
   // Plans omit long payloads, so a missing payload may still match the retained value.
   const mayBeInstalled = installed.includes(undefined) || installed.includes(value.payload);
-  if (wayBack?.keepsBadValue || !mayBeInstalled) ui.err(`${stillRetainedText(value)}\n`);
+  const isOnAllHosts = exitCode !== 1 && filterNodes.length + filterTags.size === 0;
+  if (wayBack?.keepsBadValue || !mayBeInstalled || isOnAllHosts && isOtherSetRetained) {
+    ui.err(`${stillRetainedText(value, isOnAllHosts ? installed[0] : undefined)}\n`);
+  }
 }
 
 /** Prints the summary, and what to do next. */
@@ -201,6 +205,8 @@ function resultJson({ plan, results: all, end }: Followed): object {
 }
 
 /** Omits the fields that only the protocol needs. */
-function planJson({ id: _id, capability: _capability, ...plan }: RolloutPlan): object {
+function planJson(
+  { id: _id, capability: _capability, isOtherSetRetained: _isOtherSetRetained, ...plan }: RolloutPlan,
+): object {
   return plan;
 }

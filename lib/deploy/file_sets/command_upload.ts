@@ -3,21 +3,13 @@
  * rollout has finished.
  */
 import { errorText } from "../../base/error_text.ts";
-import type { Clock } from "../../base/ports.ts";
 import type { FileList } from "../../transfer/file_list.ts";
 import type { FileSet, NamedSize } from "../../transfer/file_set.ts";
 import type { Claim } from "../../transfer/file_sets.ts";
 import type { Upload, UploadUse } from "../../transfer/upload.ts";
-import { waitAtMost } from "../../support/timing.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { FileClaims } from "./file_claims.ts";
 import type { SetSearch } from "./set_search.ts";
-
-/**
- * Timeout for fetching a file list, which is at most 1 MB. Long enough for a download to detect that no holder is
- * accepting connections.
- */
-const LIST_MS = 30_000;
 
 /** The version from which `-keep-files` carries files over, and a member that has that version. */
 export interface Base extends VersionIdentity {
@@ -27,7 +19,6 @@ export interface Base extends VersionIdentity {
 export class CommandUpload {
   /** True if the pieces are not stored, so the set cannot be rolled out. */
   readonly isDryRun: boolean;
-  readonly #clock: Clock;
   readonly #claims: FileClaims;
   readonly #search: SetSearch;
   readonly #upload: Promise<Upload>;
@@ -37,9 +28,8 @@ export class CommandUpload {
   #isOver = false;
   #isClosed = false;
 
-  constructor(clock: Clock, claims: FileClaims, search: SetSearch, use: UploadUse) {
+  constructor(claims: FileClaims, search: SetSearch, use: UploadUse) {
     this.isDryRun = use.isDryRun ?? false;
-    this.#clock = clock;
     this.#claims = claims;
     this.#search = search;
     this.#upload = claims.open().then((sets) => sets.upload(use));
@@ -82,15 +72,20 @@ export class CommandUpload {
   /**
    * Like {@linkcode finish}, but also includes the remaining files from `base`. This agent fetches only their file
    * list, not their contents.
-   * @returns the set ID, and the names of the files kept from the base.
+   * @returns the set ID, the names of the files kept from the base, and whether the set equals the base.
    */
-  async finishWith(name: string, version: string, base: Base): Promise<{ id: string; kept: string[] }> {
-    const list = await this.#fetchList(name, base).catch((error) => {
+  async finishWith(
+    name: string,
+    version: string,
+    base: Base,
+  ): Promise<{ id: string; kept: string[]; isUnchanged: boolean }> {
+    const { list, digest } = await this.#fetchList(name, base).catch((error) => {
       const failure = `The files of ${base.version}@${base.files} cannot be kept: ${errorText(error)}`;
       throw new Error(`${failure}. Pass all files with -file, and omit -keep-files`);
     });
     const { set } = await this.#makeSet(name, version, list);
-    return { id: set.id, kept: (await this.#upload).keptOf(list).map((file) => file.name) };
+    const kept = (await this.#upload).keptOf(list).map((file) => file.name);
+    return { id: set.id, kept, isUnchanged: set.digest === digest };
   }
 
   close(): void {
@@ -114,17 +109,14 @@ export class CommandUpload {
     return claim;
   }
 
-  async #fetchList(name: string, { version, files: id, holder }: Base): Promise<FileList> {
+  async #fetchList(
+    name: string,
+    { version, files: id, holder }: Base,
+  ): Promise<{ list: FileList; digest: string }> {
     const set = await this.#search.byId({ name, version, id }, holder);
     if (set === undefined) throw new Error("no live member has them");
-    const claim = this.#claims.claim(set, holder, { isListOnly: true });
-    let list: FileList | undefined;
-    try {
-      await waitAtMost(this.#clock, claim.list().then((fetched) => list = fetched), LIST_MS);
-    } finally {
-      claim.release();
-    }
+    const list = await this.#claims.fetchList(set, holder);
     if (list === undefined) throw new Error("no live member has sent them");
-    return list;
+    return { list, digest: set.digest };
   }
 }

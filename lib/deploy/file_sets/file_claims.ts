@@ -8,14 +8,21 @@ import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { listOf } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import type { FileList } from "../../transfer/file_list.ts";
 import { FILE_SET, type FileSet, isValidSet, PIECE_BYTES } from "../../transfer/file_set.ts";
 import type { Claim, ClaimOptions, FileSets, KeptSets, Progress } from "../../transfer/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
+import { waitAtMost } from "../../support/timing.ts";
 import { OFFER_MS } from "./calls.ts";
 import { EMPTY_SET } from "./empty_set.ts";
 import { firstOfEachSet } from "./set_policy.ts";
 
 const KEY = "files claimed";
+/**
+ * Timeout for fetching a file list, which is at most 1 MB. Long enough for a download to detect that no holder is
+ * accepting connections.
+ */
+const LIST_MS = 30_000;
 const NOT_BEGUN: Progress = { presentBytes: 0, isWhole: false, idleMs: 0, failure: "" };
 
 /** The owner of the claims. */
@@ -107,6 +114,18 @@ export class FileClaims {
     this.#claims.set(claim, holder);
     this.review();
     return claim;
+  }
+
+  /** @returns undefined after a timeout. @throws {Error} if the download fails. */
+  async fetchList(set: FileSet, holder: string): Promise<FileList | undefined> {
+    const claim = this.claim(set, holder, { isListOnly: true });
+    let list: FileList | undefined;
+    try {
+      await waitAtMost(this.#clock, claim.list().then((fetched) => list = fetched), LIST_MS);
+    } finally {
+      claim.release();
+    }
+    return list;
   }
 
   /** Returns a placeholder claim that has nothing to keep or fetch. */

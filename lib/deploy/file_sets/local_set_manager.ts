@@ -9,6 +9,7 @@ import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
+import type { FileList } from "../../transfer/file_list.ts";
 import type { FileSet } from "../../transfer/file_set.ts";
 import type { FileSets, KeptSets } from "../../transfer/file_sets.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
@@ -26,7 +27,7 @@ import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import { CatchUpPrefetcher } from "./catch_up_prefetcher.ts";
 import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
-import { CommandUpload } from "./command_upload.ts";
+import { type Base, CommandUpload } from "./command_upload.ts";
 import { CopyUsers } from "./copy_users.ts";
 import { EMPTY_SET, isEmptySet, unlessEmpty } from "./empty_set.ts";
 import { FileClaims } from "./file_claims.ts";
@@ -127,12 +128,23 @@ export class LocalSetManager {
     return this.sets && [...new Set(sets.filter((set) => this.#hasWhole(set)).map(({ id }) => id))];
   }
 
+  /** @returns undefined if no live member can provide the set's file list. */
+  async listOf(name: string, { version, files: id, holder }: Base): Promise<FileList | undefined> {
+    const set = await this.search.byId({ name, version, id }, holder);
+    if (set === undefined) return undefined;
+    // Members remember sets that they have deleted, and a download would wait for such a set until it times out.
+    const [source] = this.sets?.hasPart(set) ? [""] : await this.search.holders(set, [holder]);
+    return source === undefined
+      ? undefined
+      : await this.#claims.fetchList(set, source).catch(() => undefined);
+  }
+
   /** Starts receiving a client's files. @param name the rollout's event name. Clients older than 1.7.0 omit it. */
   upload(name = "", isDryRun = false): CommandUpload {
-    const { cluster: { clock }, records } = this.#options;
+    const { records } = this.#options;
     const names = name === "" ? records.all.map((record) => record.name) : [name];
     const copies = Math.max(0, ...names.map((each) => this.#copiesFor(each)));
-    return new CommandUpload(clock, this.#claims, this.search, { copies, isDryRun });
+    return new CommandUpload(this.#claims, this.search, { copies, isDryRun });
   }
 
   /**

@@ -108,6 +108,7 @@ export class HostHistory {
       retains: _retains,
       away: _away,
       keptFrom: _keptFrom,
+      unchanged: _unchanged,
       isPromoted: _isPromoted,
       isTarget: _isTarget,
       hasSucceeded: _hasSucceeded,

@@ -8,6 +8,7 @@ import { versionText } from "../model/run_text.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { HostFacts } from "../peers/calls.ts";
 import { FilesGone } from "../rollback/gone_files.ts";
+import type { LeaderContext } from "./leader_context.ts";
 
 type Facts = ReadonlyMap<string, HostFacts>;
 
@@ -25,24 +26,47 @@ export function receiversOf({ targets, current, wayBack }: RolloutPlan, facts: F
  * @throws {FilesGone} if a rollback needs a set that no live member still has.
  */
 export async function chooseFiles(
-  search: SetSearch,
+  leader: LeaderContext,
   settings: Settings,
   plan: RolloutPlan,
   facts: Facts,
 ): Promise<string> {
-  const { name, version, files } = settings;
+  const { name, files } = settings;
   if (!isRollback(settings)) {
     const isNeeded = files === "" && plan.targets.some((member) => facts.get(member)?.takesFiles);
-    return isNeeded ? newestSet(await search.knownSets(name, version))?.id ?? "" : files;
+    return isNeeded ? await earlierSet(leader, settings, receiversOf(plan, facts)) : files;
   }
   const others = plan.wayBack!.others?.filter(({ members }) =>
     members.some((member) => facts.get(member)?.takesFiles)
   );
   for (const needed of [...receiversOf(plan, facts).length > 0 ? [settings] : [], ...others ?? []]) {
-    if (needed.files === "" || await hasWholeSet(search, name, needed)) continue;
+    if (needed.files === "" || await hasWholeSet(leader.files.search, name, needed)) continue;
     throw new FilesGone(needed);
   }
   return files;
+}
+
+/**
+ * Falls back to the retained set, which new hosts get even if some hosts rolled it back.
+ * @throws {Error} if the only other sets were rolled back, unless a running rollout may still supply new files.
+ */
+async function earlierSet(
+  { files: { search }, retained, leases }: LeaderContext,
+  { name, version }: Settings,
+  receivers: readonly string[],
+): Promise<string> {
+  const known = await search.knownSets(name, version);
+  const [newest, whole] = [newestSet(known), known.filter(({ isWhole }) => isWhole)];
+  if (newest !== undefined || whole.length === 0) return newest?.id ?? "";
+  const revision = retained.table.valueOf(name)?.revision;
+  const id = revision && (await search.byRevision({ name, version, revision }))?.id;
+  if (whole.some(({ set }) => set.id === id)) return id!;
+  if (receivers.length === 0 || leases.running.some((lease) => lease.name === name)) return "";
+  throw new Error(
+    `The files of ${
+      versionText({ version })
+    } are not reused, because they were rolled back. Send them again with -file`,
+  );
 }
 
 /** True if a live member has all files of a version. */
@@ -83,7 +107,7 @@ export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts):
       `No target accepts files. Add "files": true to the handler for 'user:${name}', and reload the agents`,
     );
   }
-  const isOtherRetained = !retain && plan.targets.some((member) => {
+  const isOtherSetRetained = !retain && plan.targets.some((member) => {
     const { version, files: retained = files } = facts.get(member)!.retained ?? {};
     return version === settings.version && retained !== files;
   });
@@ -94,6 +118,7 @@ export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts):
     "To replace them, roll out to all hosts with -retain";
   return {
     ...plan,
-    warnings: [...plan.warnings, ...without.length > 0 ? [alone] : [], ...isOtherRetained ? [other] : []],
+    ...isOtherSetRetained && { isOtherSetRetained },
+    warnings: [...plan.warnings, ...without.length > 0 ? [alone] : [], ...isOtherSetRetained ? [other] : []],
   };
 }

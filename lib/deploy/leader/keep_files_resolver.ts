@@ -2,49 +2,47 @@
  * Implements `-keep-files`, which reuses files from an earlier version. This module chooses that version, called the
  * _base_. Files given on the command line override the files in the base.
  */
-import { attempt } from "../../base/attempt.ts";
 import { listNames } from "../../base/human_text.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base, CommandUpload } from "../file_sets/command_upload.ts";
 import { type RetainedEntry, versionIn } from "../model/entry.ts";
-import { goodVersionOf, type KnownRelease } from "../model/release.ts";
+import { goodVersionOf } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { originOf, type Revision } from "../model/revision.ts";
-import { distinct, identityKey, identityOf, isSameIdentity } from "../model/version_identity.ts";
-import { quoted, releasesOf } from "../rollback/history.ts";
+import {
+  distinct,
+  identityKey,
+  identityOf,
+  isSameIdentity,
+  type VersionIdentity,
+} from "../model/version_identity.ts";
+import { type DeploymentHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
 import { Fleet } from "./fleet.ts";
-import { foreignFilesText } from "./foreign_files.ts";
 import { askHistory, askMember } from "./histories.ts";
+import { type KeptFilesRule, keptFilesRule } from "./kept_files_rule.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { findMembers } from "./member_selection.ts";
-import {
-  missingFilesText,
-  otherFilesWarning,
-  type PayloadFiles,
-  payloadFilesOf,
-  type UnfinishedChange,
-  unfinishedChange,
-  unfinishedChangeText,
-  unnamedFiles,
-} from "./payload_files.ts";
+import { missingFilesText, otherFilesWarning, type PayloadFiles, payloadFilesOf } from "./payload_files.ts";
 
-/** An error lists at most this many versions. */
-const LISTED_MAX = 8;
+/** Every base is compared with every host, so only this many are tried. */
+const BASES_MAX = 16;
 
 interface BaseOptions {
   /** The good versions of the targets. */
+  readonly good: readonly Base[];
+  /** The retained version, if it is among them. Otherwise, the same as `good`. */
   readonly candidates: readonly Base[];
   readonly own: PayloadFiles;
-  /** Why the files of the candidates must not be kept, even if they all agree. See {@linkcode foreignFilesText}. */
-  readonly refusal: string | undefined;
-  /** See {@linkcode unfinishedChange}. */
-  changeUndoneBy(base: Base): UnfinishedChange | undefined;
+  /** The base that the client asked for, if any. */
+  readonly expected: Base | undefined;
+  readonly refusalOf: KeptFilesRule;
 }
 
 export class KeepFilesResolver {
   readonly #leader: LeaderContext;
   readonly #upload: CommandUpload;
+  readonly #keepFrom: string;
   /**
    * True if the payload initially matched the base's, meaning that the command only changes files, such as a secret.
    */
@@ -52,7 +50,9 @@ export class KeepFilesResolver {
   /** The base of the current file set, if any. */
   #base: Base | undefined = undefined;
 
-  constructor(leader: LeaderContext, upload: CommandUpload) {
+  /** @param keepFrom see `RolloutRequest`. */
+  constructor(leader: LeaderContext, upload: CommandUpload, keepFrom = "") {
+    this.#keepFrom = keepFrom;
     this.#leader = leader;
     this.#upload = upload;
   }
@@ -67,7 +67,9 @@ export class KeepFilesResolver {
     this.#namesBase = options.candidates.some(({ version }) => version === settings.version);
     const mayWait = !isDryRun && this.#leader.leases.running.some(({ name }) => name === settings.name);
     // While the base is ambiguous, use none, so that no target receives another target's files.
-    const base = mayWait ? attempt(() => chooseBase(settings, options)) : chooseBase(settings, options);
+    const base = await chooseBase(settings, options).catch((error) =>
+      mayWait ? undefined : Promise.reject(error)
+    );
     return await this.#withBase(settings, base, options.own);
   }
 
@@ -91,8 +93,8 @@ export class KeepFilesResolver {
         } while this rollout was waiting. Run it again with the new version`,
       );
     }
-    const base = chooseBase(settings, options);
-    const isSame = isSameIdentity(identityOf(base ?? {}), identityOf(this.#base ?? {}));
+    const base = await chooseBase(settings, options);
+    const isSame = isSameIdentity(base, identityOf(this.#base ?? {}));
     return isSame ? settings : await this.#withBase(settings, base, options.own);
   }
 
@@ -100,34 +102,20 @@ export class KeepFilesResolver {
   async #options(settings: Settings, requested: Revision | undefined): Promise<BaseOptions | undefined> {
     const { cluster } = this.#leader;
     const fleet = new Fleet(cluster, settings);
-    const members = await findMembers(cluster, fleet, settings, false);
+    const members = await findMembers(cluster, fleet, settings, settings.retain);
     if (members.targets.length === 0) return undefined;
     const history = await askHistory(this.#leader, fleet, settings, members);
     const earlier = releasesOf(history).filter(({ revision }) =>
       requested === undefined || isNewer(requested, revision)
     );
-    const candidates = await this.#candidates(fleet, settings.name, members.targets);
-    const [base] = candidates;
-    const kept = base &&
-      { base, names: await this.#keptNames(settings, base, earlier), retains: settings.retain };
     return {
-      candidates,
+      ...await this.#candidates(fleet, settings.name, members.targets),
       own: payloadFilesOf(history, earlier, settings.version, settings.namedFiles),
-      refusal: kept && foreignFilesText(history, earlier, kept),
-      changeUndoneBy: (base) => unfinishedChange(history, earlier, base, settings.namedFiles),
+      expected: this.#keepFrom
+        ? runningBase(history, { version: settings.version, files: this.#keepFrom })
+        : undefined,
+      refusalOf: keptFilesRule(this.#leader, settings, history, earlier),
     };
-  }
-
-  async #keptNames(
-    { name, namedFiles }: Settings,
-    { version, files, holder }: Base,
-    releases: readonly KnownRelease[],
-  ): Promise<string[]> {
-    if (files === "") return [];
-    const set = await this.#leader.files.search.byId({ name, version, id: files }, holder);
-    // A lost reply must not turn the check off, so assume that the base has every file that was ever sent.
-    if (set === undefined) return unnamedFiles(releases, namedFiles);
-    return set.files.map((file) => file.name).filter((file) => !namedFiles.includes(file));
   }
 
   async #withBase(
@@ -138,11 +126,16 @@ export class KeepFilesResolver {
     const { name, version } = settings;
     this.#base = base;
     if (base?.files) {
-      const { id, kept } = await this.#upload.finishWith(name, version, base);
+      const { id, kept, isUnchanged } = await this.#upload.finishWith(name, version, base);
       const from = base.version === "" ? base.files : `${base.version}@${base.files}`;
       const foreign = base.version === version ? [] : missingElsewhere.filter((file) => kept.includes(file));
       const warning = foreign.length > 0 && { keptWarning: otherFilesWarning(version, foreign, base) };
-      return { ...settings, files: id, kept: { from, names: kept }, ...warning };
+      return {
+        ...settings,
+        files: id,
+        kept: { from, names: kept, ...this.#keepFrom && { isUnchanged } },
+        ...warning,
+      };
     }
     if (settings.namedFiles.length === 0) {
       throw new Error("The targets have no version to keep files from. Pass the files with -file");
@@ -150,10 +143,11 @@ export class KeepFilesResolver {
     return { ...settings, files: await this.#upload.finish(name, version), kept: { from: "", names: [] } };
   }
 
-  /**
-   * The good version of each target that accepts files. If any has the retained version, other versions are dropped.
-   */
-  async #candidates(fleet: Fleet, name: string, targets: readonly string[]): Promise<Base[]> {
+  async #candidates(
+    fleet: Fleet,
+    name: string,
+    targets: readonly string[],
+  ): Promise<Pick<BaseOptions, "good" | "candidates">> {
     const { cluster: { calls }, retained } = this.#leader;
     const takers = targets.filter((member) => fleet.facts.get(member)?.takesFiles);
     const answers = await calls.askEach(takers, (member) => this.#goodVersion(fleet, name, member));
@@ -165,7 +159,7 @@ export class KeepFilesResolver {
       value !== undefined && base.version === versionIn(value).version &&
       base.files === fleet.facts.get(base.holder)!.retained?.files
     );
-    return withValue.length > 0 ? withValue : good;
+    return { good, candidates: withValue.length > 0 ? withValue : good };
   }
 
   async #goodVersion({ facts }: Fleet, name: string, holder: string): Promise<Base | "none" | "unknown"> {
@@ -180,24 +174,43 @@ export class KeepFilesResolver {
   }
 }
 
-/**
- * Uses the targets' version as the base, unless that would replace the payload's own files with another version's.
- * @returns undefined if no target has ever had a version.
- * @throws {Error} if the choice is ambiguous or unsafe.
- */
-function chooseBase({ version }: Settings, options: BaseOptions): Base | undefined {
-  const { candidates, own: { missing, ownSet } } = options;
-  const haveSamePayload = candidates.length > 0 && candidates.every((base) => base.version === version);
-  if (missing.length > 0 && !haveSamePayload) {
-    if (ownSet !== undefined) return ownSet;
-    throw new Error(missingFilesText(version, missing));
+/** Returns the first base that the rule accepts. @throws {Error} if there is none. */
+async function chooseBase({ version }: Settings, options: BaseOptions): Promise<Base> {
+  const groups = Map.groupBy(basesFor(version, options), identityKey).values();
+  let firstRefusal: string | undefined;
+  for (const [base] of groups.take(BASES_MAX)) {
+    const refusal = await options.refusalOf(base!);
+    if (refusal === undefined) return base!;
+    firstRefusal ??= refusal;
   }
-  const base = onlyBase(candidates);
-  if (base === undefined) return undefined;
-  const change = options.changeUndoneBy(base);
-  if (change !== undefined) throw new Error(unfinishedChangeText(change, base));
-  if (options.refusal !== undefined) throw new Error(options.refusal);
-  return base;
+  throw new Error(firstRefusal);
+}
+
+/** The possible bases, best first. @throws {Error} if they would all replace the payload's own files. */
+function basesFor(version: string, options: BaseOptions): Base[] {
+  const { expected, candidates, good, own: { missing, ownSet } } = options;
+  if (expected !== undefined) return [expected];
+  const bases = good.length > 0 ? [...candidates, ...good] : [{ version: "", files: "", holder: "" }];
+  if (missing.length === 0) return bases;
+  const hasPayload = (base: Base) => base.version === version;
+  if (good.length > 0 && candidates.every(hasPayload)) {
+    return bases.filter(hasPayload).map((base) => base.files === ownSet?.files ? ownSet : base);
+  }
+  if (ownSet !== undefined) return [ownSet];
+  throw new Error(missingFilesText(version, missing));
+}
+
+/** @throws {Error} unless every target that has a version runs this one. */
+function runningBase({ hosts }: DeploymentHistory, expected: VersionIdentity): Base {
+  const { same = [], other = [] } = Object.groupBy(
+    hosts.values().filter((host) => host.takesFiles && lastRunOf(host)),
+    (host) => isSameIdentity(identityOf(lastRunOf(host)!), expected) ? "same" : "other",
+  );
+  if (same.length > 0 && other.length === 0) return { ...expected, holder: same[0]!.member };
+  const where = listNames(other.map(({ member }) => member)) || "any target";
+  throw new Error(
+    `${quoted(expected)} is not the current version on ${where}. Check 'serf deployed', then try again`,
+  );
 }
 
 /** Events carry no files. If a payload was retained only by an event, hosts wait forever for its files. */
@@ -209,20 +222,4 @@ function unknownFilesText(members: readonly string[], value: RetainedEntry | und
   return `${text}, because an event retained ${quoted(identityOf(versionIn(value)))}. ` +
     "Pass all files without -keep-files. " +
     `Or, if that event was a mistake, first run: ${shellCommand("serf retained -delete", value)}`;
-}
-
-/**
- * @returns undefined if no target has ever had a version.
- * @throws {Error} if the targets have different versions.
- */
-function onlyBase(candidates: readonly Base[]): Base | undefined {
-  const groups = [...Map.groupBy(candidates, identityKey).values()];
-  if (groups.length <= 1) return candidates[0];
-  const versions = groups.slice(0, LISTED_MAX).map((same) =>
-    `${quoted(same[0]!)} on ${listNames(same.map(({ holder }) => holder))}`
-  );
-  throw new Error(
-    `The targets have different versions, so it is not clear whose files to keep: ${versions.join("; ")}. ` +
-      "Select hosts that have the same version, or pass all files without -keep-files",
-  );
 }

@@ -1,16 +1,16 @@
-/**
- * Safety checks for `-keep-files`, which reuses files from an earlier version. These pure functions catch two mistakes:
- * - Accidentally undoing a newer change.
- * - Mixing versions, such as redeploying v1 with a file that was uploaded with `-file` for v2.
- */
+/** Stops `-keep-files` from mixing versions, such as redeploying v1 with the archive that was sent for v2. */
 import { isFileName } from "../../transfer/file_set.ts";
 import { listNames } from "../../base/human_text.ts";
-import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base } from "../file_sets/command_upload.ts";
-import { belongsTo, byRevision, isGoodRun, type KnownRelease } from "../model/release.ts";
-import { identityOf, isCompatible, isSameIdentity, type Versioned } from "../model/version_identity.ts";
-import { type DeploymentHistory, quoted, releaseOf, wasTarget } from "../rollback/history.ts";
-import { hasVersion } from "../rollback/routes.ts";
+import { belongsTo, type KnownRelease } from "../model/release.ts";
+import { identityOf } from "../model/version_identity.ts";
+import { type DeploymentHistory, quoted, wasTarget } from "../rollback/history.ts";
+
+/** The set of a reused payload. For a host with another payload, the command also names the files in `names`. */
+export interface OwnSet extends Base {
+  readonly release: KnownRelease;
+  readonly names: readonly string[];
+}
 
 /** How a payload's earlier releases affect a command that uses `-keep-files`. */
 export interface PayloadFiles {
@@ -19,7 +19,7 @@ export interface PayloadFiles {
   /** Like `missing`, but for releases of this payload that went only to other hosts. */
   readonly missingElsewhere: readonly string[];
   /** The payload's own file set, if that was the last release for all targets and at least one started deploying it. */
-  readonly ownSet: Base | undefined;
+  readonly ownSet: OwnSet | undefined;
 }
 
 /**
@@ -42,82 +42,12 @@ export function payloadFilesOf(
   const holder = isForAll
     ? hosts.find(([, { runs }]) => runs.some((run) => belongsTo(run, last)))
     : undefined;
+  const missing = unnamedFiles(own.filter((release) => reached(release) > 0), named);
   return {
-    missing: unnamedFiles(own.filter((release) => reached(release) > 0), named),
+    missing,
     missingElsewhere: unnamedFiles(own.filter((release) => reached(release) === 0), named),
-    ownSet: holder && { ...identityOf(last!), holder: holder[0] },
+    ownSet: holder && { ...identityOf(last!), holder: holder[0], release: last!, names: missing },
   };
-}
-
-/** A file change that some hosts started deploying, but that is not part of the base. */
-export interface UnfinishedChange {
-  readonly release: KnownRelease;
-  readonly members: readonly string[];
-  /** The files that the release named, and that the command does not name. */
-  readonly files: readonly string[];
-  /** True if a rollback of the release has yet to succeed on one of these hosts. */
-  readonly isTakenBack: boolean;
-}
-
-/**
- * Finds the newest change that would be undone by keeping this base's files. The change may be a release that failed,
- * was stopped, reached only a canary, or has not been fully rolled back.
- * @param named the files that the command names.
- */
-export function unfinishedChange(
-  { hosts, value }: DeploymentHistory,
-  releases: readonly KnownRelease[],
-  base: Base,
-  named: readonly string[],
-): UnfinishedChange | undefined {
-  const isBase = (each: Versioned) => isCompatible(identityOf(each), base);
-  const baseRelease = releases.findLast(isBase);
-  // Once the cluster is back on the base, a broken host that failed to roll back must not block the others.
-  const isRestored = value !== undefined && isSameIdentity(value, base) ||
-    hosts.values().some((host) => host.takesFiles && hasVersion(host, base));
-  const takers = [...hosts.values()].filter(({ takesFiles }) => takesFiles);
-  const changes = takers.flatMap(({ member, runs, isCurrent }) => {
-    const [lastGood, lastBase] = [
-      runs.findLastIndex(isGoodRun),
-      runs.findLastIndex((run) => isGoodRun(run) && isBase(run)),
-    ];
-    return runs.flatMap((run, index) => {
-      const release = releaseOf(run, releases);
-      const isUndone = run.intent === "rollback" ||
-        run.isTakenBack && (index < lastGood || isRestored && !isCurrent);
-      if (release === undefined || index <= lastBase || isUndone || isBase(run)) return [];
-      // A successful release stops being a canary once the host moves on, unless a rollback brings the release back.
-      const hasMovedOn = index < lastGood && !isSameIdentity(identityOf(runs[lastGood]!), identityOf(run));
-      if (release.hasSucceeded && hasMovedOn) return [];
-      // A host that has never had the base may simply be behind.
-      const isBehind = lastBase < 0 && baseRelease !== undefined &&
-        isNewer(baseRelease.revision, release.revision);
-      return isBehind || unnamedFiles([release], named).length === 0 ? [] : { member, release, run };
-    });
-  });
-  const release = changes.map((change) => change.release).sort(byRevision).at(-1);
-  const own = changes.filter((change) => change.release === release);
-  return release && {
-    release,
-    members: [...new Set(own.map(({ member }) => member))],
-    files: unnamedFiles([release], named),
-    isTakenBack: own.some(({ run }) => run.isTakenBack),
-  };
-}
-
-export function unfinishedChangeText(
-  { release, members, files, isTakenBack }: UnfinishedChange,
-  base: Base,
-): string {
-  const [version, hosts, what] = [quoted(identityOf(release)), listNames(members), filesText(files)];
-  const flags = fileFlags(files);
-  return isTakenBack
-    ? `The rollback of ${version}, which was sent with the ${what}, is unfinished on ${hosts}, so it is not clear ` +
-      `what to keep. Add ${flags}, or finish the rollback first`
-    : `${version} delivered its own ${what} to ${hosts}, and keeping the files of ${
-      quoted(base)
-    } could undo that change. ` +
-      `Add ${flags}, or first finish that deployment or roll it back`;
 }
 
 export function missingFilesText(version: string, missing: readonly string[]): string {
@@ -134,7 +64,7 @@ export function otherFilesWarning(version: string, missing: readonly string[], b
 }
 
 /** The files that these releases named, and that the command does not name. */
-export function unnamedFiles(releases: readonly KnownRelease[], named: readonly string[]): string[] {
+function unnamedFiles(releases: readonly KnownRelease[], named: readonly string[]): string[] {
   const names = new Set(releases.flatMap(({ namedFiles = [] }) => namedFiles));
   return [...names].filter((name) => isFileName(name) && !named.includes(name)).sort();
 }

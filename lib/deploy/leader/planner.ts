@@ -3,9 +3,10 @@ import { listNames } from "../../base/human_text.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import type { RolloutPlan, Version } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";
-import { identityOf, labelField } from "../model/version_identity.ts";
+import { identityOf, isSameIdentity, labelField } from "../model/version_identity.ts";
 import type { Revision } from "../model/revision.ts";
 import type { Cluster } from "../peers/cluster.ts";
+import { lastRunOf } from "../rollback/history.ts";
 import { releasedAgainText } from "../rollback/warnings.ts";
 import { repeatsRelease } from "../rollback/scope.ts";
 import { reasonsToAvoid } from "../rollback/outcomes.ts";
@@ -131,7 +132,7 @@ async function planForward(
     ...plan,
     outside: settings.retain ? members.outside : [],
     warnings: [...plan.warnings, ...warnings.filter((text) => text !== undefined)],
-    ...isRepair && { isRepair, ...await findBadMark(leader, fleet, settings, members) },
+    ...isRepair && { isRepair, ...await findRestartFacts(leader, fleet, settings, members) },
     ...isRepeat && { isRepeat },
     ...label && { label },
     ...settings.kept && { kept: settings.kept },
@@ -159,16 +160,22 @@ async function planFailure(
   };
 }
 
-/** For `serf app restart`, which must not clear a bad mark. */
-async function findBadMark(
+/** For `serf app restart`, which must neither clear a bad mark nor stand in for a rollback. */
+async function findRestartFacts(
   leader: LeaderContext,
   fleet: Fleet,
   settings: Settings,
   members: SelectedMembers,
-): Promise<Pick<RolloutPlan, "isMarkedBad">> {
+): Promise<Pick<RolloutPlan, "isMarkedBad" | "isRollbackUnfinished">> {
   if (!settings.keepFiles || settings.namedFiles.length > 0) return {};
   const history = await askHistory(leader, fleet, settings, members);
-  return { isMarkedBad: reasonsToAvoid(history, identityOf(settings), members.targets).length > 0 };
+  const version = identityOf(settings);
+  const isRollbackUnfinished = !isSameIdentity(identityOf(history.value ?? {}), version) &&
+    history.hosts.values().map(lastRunOf).every((run) => run?.intent === "rollback" && run.state !== "ok");
+  return {
+    isMarkedBad: reasonsToAvoid(history, version, members.targets).length > 0,
+    ...isRollbackUnfinished && { isRollbackUnfinished },
+  };
 }
 
 /** Sorts the targets, and adds what the safety rules can predict before the first host starts. */

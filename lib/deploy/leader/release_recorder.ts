@@ -36,9 +36,12 @@ import type { Fleet } from "./fleet.ts";
 import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import type { SelectedMembers } from "./member_selection.ts";
+import { findUnchanged } from "./set_comparison.ts";
 
 /** The rollout waits at most this long for members that only have to record something. */
 const TELL_MS = 1_000;
+/** Enough to fetch a file list, which takes about five round trips. */
+const COMPARE_MS = 2_000;
 
 /** True if the rollout is a release, and false if it is a repair. */
 export async function isRelease(
@@ -130,6 +133,7 @@ export class ReleaseRecorder {
   /** The revision at which the rollout was requested; undefined for a rollback. */
   #requested: Revision | undefined = undefined;
   #release: Release | undefined = undefined;
+  #unchanged: Release["unchanged"] = undefined;
   /** After a restart of the leader, this revision stands in for the request's revision. */
   #restoredTurn: Revision | undefined = undefined;
   /** The revision of a rollback that has not been recorded yet. See {@linkcode recordRollback}. */
@@ -160,6 +164,12 @@ export class ReleaseRecorder {
   /** The value for the lease's `request` field. Undefined for a rollback. */
   get request(): { readonly revision: Revision; readonly isRelease: boolean } | undefined {
     return this.#requested && { revision: this.#requested, isRelease: this.#release !== undefined };
+  }
+
+  /** Looks up the release's `unchanged` field. The field is optional, so a slow host cannot hold up the rollout. */
+  async compareFiles({ targets }: RolloutPlan): Promise<void> {
+    const found = findUnchanged(this.#leader, this.#settings, targets, this.#fleet.facts);
+    await waitAtMost(this.#leader.cluster.clock, found.then((files) => this.#unchanged = files), COMPARE_MS);
   }
 
   /** Assigns the rollout its position among the requests for its event. Call this before sending files or waiting. */
@@ -198,6 +208,7 @@ export class ReleaseRecorder {
       ...files && { files },
       namedFiles,
       keptFrom: kept?.from.split("@").at(-1) ?? "",
+      ...this.#unchanged && { unchanged: this.#unchanged },
       retains: retain,
       by,
       from,

@@ -74,10 +74,13 @@ export class Rollout {
   ): Promise<Rollout> {
     const { dryRun = false } = request;
     const requested = settingsOf(request);
-    const keptFiles = requested.keepFiles ? new KeepFilesResolver(leader, upload!) : undefined;
+    const keptFiles = requested.keepFiles
+      ? new KeepFilesResolver(leader, upload!, request.keepFrom)
+      : undefined;
     const settings = await keptFiles?.atStart(requested, dryRun) ?? requested;
     const rollout = await Rollout.#plan(leader, listener, settings, undefined, dryRun);
     rollout.#files.kept = keptFiles;
+    if (!dryRun) await rollout.#recorder.compareFiles(rollout.plan);
     return rollout;
   }
 
@@ -136,7 +139,7 @@ export class Rollout {
   ): Promise<Rollout> {
     const fleet = new Fleet(leader.cluster, settings);
     const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
-    const files = await chooseFiles(leader.files.search, settings, plan, fleet.facts);
+    const files = await chooseFiles(leader, settings, plan, fleet.facts);
     // The file set is part of the version, so it affects which hosts are current. Plan again.
     if (files !== settings.files) return await Rollout.#plan(leader, listener, { ...settings, files });
     if (isDryRun) checkFilesExist(settings, plan, fleet.facts);

@@ -53,7 +53,12 @@ const ROLLBACK_PLAN = objectOf({
 export type RollbackPlan = Of<typeof ROLLBACK_PLAN>;
 
 /** The files that `-keep-files` reused, and the version they came from. `from` is "" if no version had files. */
-export const KEPT_FILES = objectOf({ from: TEXT, names: NAMES });
+export const KEPT_FILES = objectOf({
+  from: TEXT,
+  names: NAMES,
+  /** True if the named files are the same as in that version. Set only if the leader checked the request's `keepFrom`. */
+  isUnchanged: FLAG,
+}, ["isUnchanged"]);
 
 export const ROLLOUT_PLAN = objectOf({
   /** In the order in which they start. */
@@ -100,6 +105,10 @@ export const ROLLOUT_PLAN = objectOf({
   isRepair: FLAG,
   /** True if success would clear a bad mark. Set only for a repair that keeps all files, since version 1.9.0. */
   isMarkedBad: FLAG,
+  /** True if such a repair follows a rollback that failed on every target and retained nothing. Since version 1.10.0. */
+  isRollbackUnfinished: FLAG,
+  /** True if the payload stays retained with other files. Since version 1.10.0. */
+  isOtherSetRetained: FLAG,
   /**
    * True if an earlier release already deployed this version to all of that release's targets. In that case, a failure
    * does not count against the version.
@@ -111,7 +120,19 @@ export const ROLLOUT_PLAN = objectOf({
   label: LABEL,
   /** Set only with `-keep-files`. May change until the rollout acquires its lease. */
   kept: KEPT_FILES,
-}, ["previous", "wayBack", "fallback", "isRepair", "isMarkedBad", "isRepeat", "forgotten", "label", "kept"]);
+}, [
+  "previous",
+  "wayBack",
+  "fallback",
+  "isRepair",
+  "isMarkedBad",
+  "isRollbackUnfinished",
+  "isOtherSetRetained",
+  "isRepeat",
+  "forgotten",
+  "label",
+  "kept",
+]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
 
 const EXPLANATION = described(OUTPUT_LINES, "The output of a failing check's 'explain' command.");

@@ -60,6 +60,8 @@ export const RELEASE_FIELDS = {
   away: listOf(TEXT),
   /** The ID of the set that `-keep-files` took files from, or "". Missing from leaders before version 1.9.0. */
   keptFrom: TEXT,
+  /** The `namedFiles` that are the same in the set with the ID `from`. Members before version 1.10.0 drop this field. */
+  unchanged: objectOf({ from: TEXT, names: listOf(TEXT) }),
 };
 export const OPTIONAL_RELEASE_FIELDS = [
   "files",
@@ -71,6 +73,7 @@ export const OPTIONAL_RELEASE_FIELDS = [
   "retains",
   "away",
   "keptFrom",
+  "unchanged",
 ] as const;
 
 export const RELEASE = objectOf(RELEASE_FIELDS, [...OPTIONAL_RELEASE_FIELDS]);
@@ -142,9 +145,10 @@ export function areFew(members: readonly string[]): boolean {
 /** True if a release or turn received from another member is within the storage limits. */
 export function isValidRelease(release: Release): boolean {
   const { revision, version, files = "", by, from, targets = [], away = [], namedFiles = [] } = release;
+  const { keptFrom = "", unchanged = { from: "", names: [] } } = release;
   return isValidRevision(revision) && areFew(targets) && areFew(away) &&
-    namedFiles.length <= FILES_MAX && namedFiles.every(isFileName) &&
-    [version, files, by, from, release.keptFrom ?? ""].every(({ length }) => length <= SENDER_LENGTH_MAX);
+    [namedFiles, unchanged.names].every((names) => names.length <= FILES_MAX && names.every(isFileName)) &&
+    [version, files, by, from, keptFrom, unchanged.from].every(({ length }) => length <= SENDER_LENGTH_MAX);
 }
 
 export function isValidMark({ versions, to, since, until }: RollbackMark): boolean {
@@ -218,7 +222,10 @@ export function changesGoodVersion(
  * files doesn't know an event's file set, and older agents don't record the newer fields.
  */
 export function bestRecord<
-  T extends Pick<Release, "files" | "isAmended" | "namedFiles" | "retains" | "away" | "keptFrom">,
+  T extends Pick<
+    Release,
+    "files" | "isAmended" | "namedFiles" | "retains" | "away" | "keptFrom" | "unchanged"
+  >,
 >(
   records: readonly T[],
 ): T {
@@ -227,12 +234,14 @@ export function bestRecord<
   const namedFiles = records.find((each) => each.namedFiles)?.namedFiles;
   const { retains, away } = records.find((each) => each.retains !== undefined) ?? {};
   const keptFrom = records.find((each) => each.files === best.files && each.keptFrom !== undefined)?.keptFrom;
+  const unchanged = records.find((each) => each.unchanged)?.unchanged;
   return {
     ...best,
     ...namedFiles && { namedFiles },
     ...retains !== undefined && { retains },
     ...away && { away },
     ...keptFrom !== undefined && { keptFrom },
+    ...unchanged && { unchanged },
   };
 }
 

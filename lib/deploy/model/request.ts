@@ -23,6 +23,8 @@ export interface RolloutRequest extends CommonRequest {
   readonly payload: Uint8Array | null;
   /** The ID of the file set that the client uploaded. */
   readonly files?: string | undefined;
+  /** With `keepFiles`: the ID of the set to keep files from. The targets must still run it when the lease is granted. */
+  readonly keepFrom?: string | undefined;
   /** The names of the uploaded files. */
   readonly namedFiles?: readonly string[] | undefined;
 }

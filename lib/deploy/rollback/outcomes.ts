@@ -16,6 +16,9 @@ export interface KnownOutcome extends Omit<ReleaseOutcome, "hosts"> {
   hasSelected(member: string): boolean;
 }
 
+/** A release, a repair or a retained value. */
+export type SentVersion = Pick<KnownRelease, "version" | "files" | "revision">;
+
 /** Cached, because every member of a large cluster reports the same outcomes. */
 const known = new WeakMap<DeploymentHistory, readonly KnownOutcome[]>();
 
@@ -53,14 +56,14 @@ export function hasEndedWell(release: KnownRelease): boolean {
 }
 
 /** True if the leader recorded that no host started deploying the release. */
-export function hasNotBegun(history: DeploymentHistory, { revision }: KnownRelease): boolean {
+export function hasNotBegun(history: DeploymentHistory, { revision }: SentVersion): boolean {
   return outcomesOf(history).some((each) =>
     each.kind === "not-begun" && isSameRevision(each.revision, revision)
   );
 }
 
 /** The rollbacks that undid a release. */
-export function rollbacksOf(history: DeploymentHistory, release: KnownRelease): KnownOutcome[] {
+export function rollbacksOf(history: DeploymentHistory, release: SentVersion): KnownOutcome[] {
   return outcomesOf(history).filter((each) => isRollbackOutcome(each) && undoes(each, release));
 }
 
@@ -77,7 +80,7 @@ export function wasNamedAfter(
 }
 
 /** False if no host began the release, or if it was rolled back for this member and not restored by name since. */
-export function isInEffect(history: DeploymentHistory, release: KnownRelease, member: string): boolean {
+export function isInEffect(history: DeploymentHistory, release: SentVersion, member: string): boolean {
   return !hasNotBegun(history, release) &&
     rollbacksOf(history, release).every((rollback) =>
       !rollback.hasSelected(member) || wasNamedAfter(history, rollback, identityOf(release), member)
@@ -88,7 +91,7 @@ function outcomesAfter(history: DeploymentHistory, { revision }: KnownOutcome): 
   return outcomesOf(history).filter((each) => isNewer(each.revision, revision));
 }
 
-function undoes({ mark }: KnownOutcome, release: KnownRelease): boolean {
+function undoes({ mark }: KnownOutcome, release: SentVersion): boolean {
   return isMarkedBy(mark, { ...release, intent: "release" });
 }
 

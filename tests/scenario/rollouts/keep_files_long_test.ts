@@ -70,14 +70,18 @@ releaseScenario(
     const code = ["-keep-files", ...send(fleet, { app: "code2" })];
     await fleet.rollOut("v2", "-node=w2", ...code);
     assertFiles([w2], { app: "code2", env: "staging" });
-    // The targets differ, and one of them has the retained version.
-    await fleet.rollOut("v2", ...code);
+    const refused = await fleet.attempt("v2", ...code);
+    match(
+      refused.output,
+      /^.*Keeping the files of 'v1@\w{8}' could change the file env on w2\. Add -file=env/,
+    );
+    deepEqual([refused.exitCode, w1.payloads], [1, ["v1"]]);
+    await fleet.rollOut("v2", ...code, ...send(fleet, { env: "production" }));
     assertFiles([w1, w2], { app: "code2", env: "production" });
 
     await fleet.rollOut("v3", "-node=w2", ...code);
-    const refused = await fleet.attempt("v4", ...code);
-    match(refused.output, /whose files to keep: 'v2@\w{8}' on w1; 'v3@\w{8}' on w2/);
-    deepEqual([refused.exitCode, w1.payloads.at(-1)], [1, "v2"]);
+    await fleet.rollOut("v4", ...code);
+    assertFiles([w1, w2], { app: "code2", env: "production" });
   },
 );
 

@@ -50,11 +50,11 @@ const MESSAGES = [{
   ],
   hidden: [`${JOB}; rb fail=a; rb @a; rb @b`],
 }, {
-  pattern: /b could get the file env of 'v2@\w+', which went only to other hosts\. Add -file=env, or /,
+  pattern: /files of 'v2@\w+' could change the file env on b\. Add -file=env, or .* omit -retain$/,
   shown: ["v2 K env=stage @a; down b; v3 R K app=3 @a", "v2 K env=stage @a; down b; v3 R K"],
   hidden: ["v2 K env=stage @a; down b; v3 K app=3 @a"],
 }, {
-  pattern: /b could get the file env of 'v2@\w+', .* select the hosts with that version$/,
+  pattern: /could change the file env on b\. .* select only hosts that have the same files$/,
   shown: ["v2 K env=stage @a; down b; v3 K app=3"],
   hidden: [],
 }, {

@@ -123,14 +123,14 @@ a b | v1 R; v2 R nobuild; v2 @a; v3 R; rb; paste | v1 v1, retained v1, exit 0
 a b | v1 app=1 env=e1; v1 K env=stage @a; lose b; v2 K app=2 | v1(1,stage) none, nothing retained, exit 1
 a b | v1 app=1 env=e1 @a,b; lose b; v2 K app=2 | v2(2,e1) v2(2,e1), nothing retained, exit 0
 a b | v0; v1; down b; v2; up b; rb @b | v2 v1, nothing retained, exit 1
-a b | main R app=1 env=e1; main R K app=2 fail=b; main R K env=e2 | main(2,e1) main(2,e1), retained main, exit 1
+a b | main R app=1 env=e1; main R K app=2 fail=b; main R K env=e2 | main(2,e2) main(2,e2), retained main, exit 0
 a b | v1 R app=1 env=old; v1 R K env=new fail=a; v2 R K app=2 | v1(1,new) v1(1,old), retained v1, exit 1
 a b | v1 R app=1 env=old; v1 R K env=new fail=a; v2 R K app=2 env=new | v2(2,new) v2(2,new), retained v2, exit 0
 a b | v1 R app=1 env=old; v1 R K env=new fail=a; rb; v2 R K app=2 | v2(2,old) v2(2,old), retained v2, exit 0
 a b | v1 R app=1 env=old; v1 R K env=new stop=1; v2 R K app=2 | v1(1,new) v1(1,old), retained v1, exit 1
 a b | v1 R app=1 env=old; v2 R K app=2; v2 R K env=new; break v1; rb v1; paste; v3 R K app=3 | v1(1,old) v2(2,new), retained v2, exit 1
 a b | v1 R app=1 env=old; v2 R K app=2; v2 R K env=new; break v1; rb v1; v3 R K app=3 | v1(1,old) v2(2,new), retained v2, exit 1
-a | v1 app=1 env=old; v2 K env=new; break v1; rb; v3 K app=3 | v1(1,old), nothing retained, exit 1
+a | v1 app=1 env=old; v2 K env=new; break v1; rb; v3 K app=3 | v3(3,old), nothing retained, exit 0
 a b | v1 R app=1 env=old; v2 K env=new @a; v3 K app=3 @a fail=a; rb @a; v4 R K app=4 | v2(1,new) v1(1,old), retained v1, exit 1
 a b | v1 R app=1 env=old; v2 K env=new @a; v3 R A app=3 env=new fail=a; v4 R K app=4 | v2(1,new) v1(1,old), retained v1, exit 1
 a b | v1 R; v2; v1; rb | v2 v2, retained v2, exit 0
@@ -168,7 +168,7 @@ a b | v1 R app=1 env=e1; v2 app=2 env=stage nobuild; v2 app=2 env=stage @a; down
 a b | v1 R app=1 env=e1; v2 A app=2 env=stage fail=a; v2 app=2 env=stage @a; v3 K app=3 @a; down b; v4 R K app=4; up b | v3(3,stage) v1(1,e1), retained v1
 a b | v1 R app=1 env=e1; v2 app=2 env=stage fail=a; v2 app=2 env=stage @a; v3 K app=3 @a; down b; v4 R K app=4; up b | v3(3,stage) v1(1,e1), retained v1
 a b | v1 R app=1 env=e1; v2 app=2 env=stage; rb; v2 app=2 env=stage @a; down b; v3 R K app=3; up b | v2(2,stage) v1(1,e1), retained v1
-a b | v1 R app=1 env=e1; v2 app=2 env=e2; rb @b; down b; v3 R K app=3; up b | v3(3,e2) v3(3,e2), retained v3
+a b | v1 R app=1 env=e1; v2 app=2 env=e2; rb @b; down b; v3 R K app=3; up b | v2(2,e2) v1(1,e1), retained v1
 a b | v1 app=1 env=e1 fail=b; down b; v2 R K app=2 | v2(2,e1), retained v2, exit 0
 a b | v1 app=1 env=e1 @a,b; join c; v2 A app=2 env=e1 @a,b,c fail=a; v3 K app=3 @a,b,c | v3(3,e1) v3(3,e1) v3(3,e1), nothing retained, exit 0
 a b | v1 app=1 env=stage @a; v1 app=1 env=prod @b nobuild; v2 K app=2 | v1(1,stage) none, nothing retained, exit 1

@@ -268,18 +268,13 @@ function* bringsWrongSecret(act: Act, order: Order, past: Past): Findings {
   }
 }
 
-/**
- * 7. `-keep-files` never replaces a file that a host has with an older one. The exception is a group's own settled file,
- * which a rollout to all hosts replaces with the retained one, as files.md says.
- */
+/** 7. `-keep-files` never replaces a file that a host has with an older one. */
 function* revertsNewerFile(act: Act, order: Order, past: Past): Findings {
   if (!order.flags.includes("-keep-files")) return;
   for (const { host, version } of partsOf(act).forward) {
     const had = act.before.get(host)!.version;
     for (const file of ["app", "env"] as const) {
-      if (order[file] !== undefined || had?.[file] === undefined || past.isSettled(file, had[file], host)) {
-        continue;
-      }
+      if (order[file] !== undefined || had?.[file] === undefined) continue;
       if (past.sentAt(file, version[file]) < past.sentAt(file, had[file])) {
         yield `${host} goes from ${had.text} to ${version.text}, with an older ${file}`;
       }

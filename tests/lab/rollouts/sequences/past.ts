@@ -106,13 +106,6 @@ export class Past {
     return this.acts.findIndex(({ step }) => isOrder(step) && step[file] === content);
   }
 
-  /** True if a successful rollout to selected hosts sent this content, and another version has worked on the host since. */
-  isSettled(file: "app" | "env", content: string, host: string): boolean {
-    const { step, exitCode } = this.acts[this.sentAt(file, content)]!;
-    const texts = this.workedOn(host).filter((version) => version[file] === content).map(({ text }) => text);
-    return isOrder(step) && hasSelection(step) && exitCode === 0 && new Set(texts).size > 1;
-  }
-
   /** True if the host was already broken when the last series of rollbacks first ran on it. */
   wasBrokenBeforeRollback(host: string): boolean {
     const lastRollout = this.acts.findLastIndex((act) =>

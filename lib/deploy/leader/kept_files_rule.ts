@@ -1,0 +1,57 @@
+/**
+ * Enforces the rule that `-keep-files` never changes a file that the command does not name. On every host that the
+ * command reaches, a kept file must equal the one that the host runs, or the one that it was last sent.
+ */
+import { listNames } from "../../base/human_text.ts";
+import type { Base } from "../file_sets/command_upload.ts";
+import type { KnownRelease } from "../model/release.ts";
+import type { Settings } from "../model/request.ts";
+import { identityOf } from "../model/version_identity.ts";
+import { type DeploymentHistory, quoted } from "../rollback/history.ts";
+import { HostSets } from "./host_sets.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import { fileFlags, filesText, type OwnSet } from "./payload_files.ts";
+import { SetComparison } from "./set_comparison.ts";
+
+/** Returns why the files of this base must not be kept, or undefined if they may. */
+export type KeptFilesRule = (base: Base | OwnSet) => Promise<string | undefined>;
+
+/** @param releases the releases that precede the command, oldest first. */
+export function keptFilesRule(
+  leader: LeaderContext,
+  { name, namedFiles, retain }: Settings,
+  history: DeploymentHistory,
+  releases: readonly KnownRelease[],
+): KeptFilesRule {
+  const hostSets = new HostSets(history, releases);
+  const comparison = new SetComparison(releases, (set) => leader.files.listOf(name, set));
+  const live = history.hosts.values().filter(({ takesFiles }) => takesFiles).map(({ member }) => member);
+  // Unselected live hosts need no check: the planner refuses -retain unless they already have the version.
+  const members = [...live, ...retain ? history.away : history.absent];
+  const changesOn = async (member: string, base: Base | OwnSet): Promise<string[]> => {
+    const sets = hostSets.of(member, base.holder);
+    if (sets.some(({ files }) => files === base.files)) return [];
+    const isOwn = "release" in base && (history.hosts.has(member) || hostSets.wasSent(base.release, member));
+    const holder = history.hosts.has(member) ? member : base.holder;
+    const lists: string[][] = [];
+    for (const set of sets) {
+      const ignored = isOwn && set.version !== base.version ? [...namedFiles, ...base.names] : namedFiles;
+      lists.push(await comparison.differences(base, { ...identityOf(set), holder }, ignored));
+    }
+    return lists.flat().filter((file) => lists.every((list) => list.includes(file)));
+  };
+  return async (base) => {
+    const changes = new Map<string, string[]>();
+    for (const member of members) changes.set(member, await changesOn(member, base));
+    const files = [...new Set([...changes.values()].flat())].sort();
+    const hosts = listNames(members.filter((member) => changes.get(member)!.length > 0));
+    if (files.length === 0) return undefined;
+    return base.files === ""
+      ? `No live target has a good version with the ${filesText(files)}, which ${hosts} would lose. ` +
+        `Add ${fileFlags(files)}, or omit -keep-files`
+      : `Keeping the files of ${quoted(base)} could change the ${filesText(files)} on ${hosts}. ` +
+        `Add ${fileFlags(files)}, or select only hosts that have the same files${
+          retain ? " and omit -retain" : ""
+        }`;
+  };
+}

@@ -1,0 +1,188 @@
+/** The rule that `-keep-files` never changes an unnamed file. The sequences use the notation of rows.ts. */
+import { actText, isRefused } from "../../lab/rollouts/sequences/act.ts";
+import { parseSequence } from "../../lab/rollouts/sequences/notation.ts";
+import { Player } from "../../lab/rollouts/sequences/player.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+
+const RETAINED = "v1 R app=1 env=e1";
+const PLAIN = "v1 app=1 env=e1";
+
+async function play(sequence: string) {
+  const steps = parseSequence(sequence);
+  const player = await new Player(["a", "b"], steps).start();
+  for (const step of steps) await player.play(step);
+  return { player, act: player.acts.at(-1), story: player.acts.map(actText).join("\n") };
+}
+
+/** The situation, its sequence, and the version that the last command installs. */
+const ACCEPTED = [
+  [
+    "a new host has the old, retained secret",
+    `${RETAINED}; v1 K env=e2; v2 K app=2 @a; v2 K app=2 @b; join c; v2 S R K app=2`,
+    "v2(2,e2)",
+  ],
+  ["the hosts differ only in a named file", "v1 app=1 env=e1 @a; v2 app=2 env=e1 @b; v3 K app=3", "v3(3,e1)"],
+  [
+    "a selected host was down during a rotation",
+    `${PLAIN}; down a; v1 K env=e2 @a,b; up a; v2 K app=2`,
+    "v2(2,e2)",
+  ],
+  [
+    "a canary that kept the secret is down",
+    `${RETAINED}; v2 K app=2 @b; v3 K app=3 @b; down b; v4 R K app=4`,
+    "v4(4,e1)",
+  ],
+  [
+    "a canary that was sent the same secret is down",
+    `${RETAINED}; v2 app=2 env=e1 @b; down b; v3 R K app=3`,
+    "v3(3,e1)",
+  ],
+  [
+    "a down canary's secret comes from a set with the same content",
+    `${PLAIN}; v2 K app=2 @b; down b; v1 K env=e2 @a; v3 K env=e1 @a; v4 K app=4`,
+    "v4(4,e1)",
+  ],
+  [
+    "the live hosts have deleted a down host's set",
+    `keep 1; ${PLAIN}; down b; v2 K app=2 @a; v3 K app=3 @a; v4 K app=4`,
+    "v4(4,e1)",
+  ],
+  [
+    "a failed rotation never reached the down host",
+    `${PLAIN}; v2 K env=typo fail=a; v1 @a; down b; v3 K app=3`,
+    "v3(3,e1)",
+  ],
+  [
+    "a stopped rotation never reached the down host",
+    `${PLAIN}; v2 K env=e2 stop=1; v1 @a; down b; v3 K app=3`,
+    "v3(3,e1)",
+  ],
+  [
+    "the down host was repaired after a failed rotation",
+    `${PLAIN}; v1 K env=typo @b fail=b; v1 K env=e1 @b; down b; v2 K app=2`,
+    "v2(2,e1)",
+  ],
+  [
+    "a rotation took two attempts while a host was down",
+    `join c; ${PLAIN}; down c; v1 K env=e2 fail=b; v1 K env=e2 @b; v2 K app=2`,
+    "v2(2,e2)",
+  ],
+  [
+    "a broken host could not begin its rollback",
+    `${RETAINED}; v1 R K env=typo fail=a; rb nobuild; v2 K app=2`,
+    "v2(2,e1)",
+  ],
+  [
+    "a failed payload is repeated while a host is down",
+    `${RETAINED}; down b; v2 R K app=2 fail=a; v2 R K env=e2`,
+    "v2(2,e2)",
+  ],
+  [
+    "it names the payload that one host rolled back",
+    `${RETAINED}; v2 R K app=2; rb @b; v2 R K env=e2`,
+    "v2(2,e2)",
+  ],
+  [
+    "a new host shared a failed build with the others",
+    `${PLAIN} @a; v2 K env=e2 nobuild; v3 K app=3`,
+    "v3(3,e1)",
+  ],
+  [
+    "-tag leaves out the host with another secret",
+    `${RETAINED}; v2 K env=stage @b; down b; v3 K app=3 tag=v1`,
+    "v3(3,e1)",
+  ],
+];
+
+for (const [situation, sequence, version] of ACCEPTED) {
+  Deno.test(`-keep-files is accepted when ${situation}`, async () => {
+    const { act, story } = await play(sequence);
+    deepEqual([act.exitCode, ...new Set(act.runs.map((run) => run.version.text))], [0, version], story);
+  });
+}
+
+const ON_B = /could change the file env on b\. Add -file=env, or /;
+const REFUSED = [
+  ["a canary has its own secret", `${RETAINED}; v1 K env=stage @b; v2 K app=2 @b; v3 R K app=3`],
+  [
+    "a canary with its own secret is down",
+    `${RETAINED}; v2 app=2 env=stage @b; v3 K app=3 @b; down b; v4 R K app=4`,
+  ],
+  [
+    "a down canary was sent the same code with another secret",
+    `${RETAINED}; v1 app=1 env=stage @b; down b; v2 R K`,
+  ],
+  ["a host was rolled back and is down", `${RETAINED}; v1 R K env=e2; rb @b; down b; v2 R K app=2`],
+  ["a host rolled back a secret of the same payload", `${RETAINED}; v1 R K env=e2; rb @b; v1 K app=2`],
+  ["a working host has not begun its rollback", `${RETAINED}; v1 K env=e2 @b; rb nobuild; v2 K app=2`],
+  ["a host never began its only set", "v1 app=1 env=stage @a; v1 app=1 env=prod @b nobuild; v2 K app=2"],
+  ["a rotation failed on a host that is down", `${RETAINED}; v1 K env=e2 @b fail=b; down b; v2 R K app=2`],
+  [
+    "a canary's secret worked nowhere when it went to all hosts",
+    `${PLAIN}; down b; v2 K env=stage fail=a; v2 K env=stage @a; v3 K app=3`,
+  ],
+  [
+    "a failed canary is repeated while the other host is down",
+    `${RETAINED}; v2 K env=stage @a fail=a; down b; v2 R K app=2`,
+  ],
+  [
+    "a down host would lose a file that only it has",
+    "v1 R app=1; v1 K env=e1 @b; v2 K app=2 @b; down b; v3 R K app=3",
+  ],
+  [
+    "-retain reaches a down host that -tag leaves out",
+    `${RETAINED}; v2 K env=stage @b; down b; v3 R K app=3 tag=v1`,
+  ],
+  [
+    "a stopped rotation reached only the host that is down",
+    `${RETAINED}; v1 K env=e2 stop=1; down a; v2 R K app=2`,
+    /file env on a\./,
+  ],
+  [
+    "no live host has files",
+    `${PLAIN}; down b; lose a; v2 R K app=2`,
+    /file env, which a and b would lose\. Add -file=env/,
+  ],
+  [
+    "-retain leaves out a live host",
+    `${RETAINED}; v1 K env=stage @a; v2 R K app=2 @a`,
+    /-retain cannot be used while unselected/,
+  ],
+];
+
+for (const [situation, sequence, pattern = ON_B] of REFUSED) {
+  Deno.test(`-keep-files is refused when ${situation}`, async () => {
+    const { act, story } = await play(sequence);
+    ok(isRefused(act), story);
+    match(act.output.at(-1), pattern);
+  });
+}
+
+for (const [command, version] of [["v2 K app=2", "v2(2,e1)"], ["v1 K env=e2", "v1(1,e2)"]]) {
+  Deno.test(`'${command}' without -retain ends with a command that retains it and restarts nothing`, async () => {
+    const { player, act } = await play(`${RETAINED}; ${command}`);
+    const { world } = player;
+    const [, advised] = /is still retained, so new hosts will get it\. .*run: serf (.*)$/.exec(
+      act.output.at(-1),
+    );
+    match((await world.run(world.hosts[0], advised)).output, /^Done: 0 ok.*Retained$/m);
+    const { runs } = await player.play(parseSequence("lose b")[0]);
+    equal(runs.map((run) => run.version.text).join(), version);
+  });
+}
+
+Deno.test("Canaries, failed rollouts and repairs suggest no command that retains them", async () => {
+  const { story } = await play(`${RETAINED}; v1 K; v2 K app=2 @a; v3 K app=3 fail=a`);
+  ok(!story.includes("serf rollout -retain"), story);
+});
+
+Deno.test("A rollout without -file uses the retained files, even if a host rolled them back", async () => {
+  const { act, story } = await play("v1 R app=1; v2 R app=2; rb @a; v2 @a");
+  deepEqual([act.exitCode, act.after.get("a").version.app], [0, "2"], story);
+});
+
+Deno.test("A rollout without -file refuses other files that were rolled back, and says why", async () => {
+  const { act, story } = await play("v1 R app=1; v2 app=2; rb @a; v2 @a");
+  ok(isRefused(act), story);
+  match(act.output.at(-1), /because they were rolled back\. Send them again with -file$/);
+});
