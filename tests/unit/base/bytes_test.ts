@@ -7,7 +7,7 @@ Deno.test("bytesEqual() compares lengths and bytes", () => {
   equal(bytesEqual(Uint8Array.of(1, 2), Uint8Array.of(1)), false);
 });
 
-Deno.test("containsAt() finds a part at its offset, and nothing beyond the end", () => {
+Deno.test("containsAt() matches bytes only at the given offset, and never past the end of the buffer", () => {
   const bytes = Uint8Array.of(1, 2, 3, 4);
   equal(containsAt(Uint8Array.of(2, 3), bytes, 1), true);
   equal(containsAt(Uint8Array.of(2, 3), bytes, 2), false);

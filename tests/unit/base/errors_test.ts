@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../support/assert.ts";
 import { errorText } from "../../../lib/base/error_text.ts";
 import { JoinError, joinErrorText, TransportError } from "../../../lib/base/errors.ts";
 
-Deno.test("joinErrorText() has a count, a line per failure with tab and star, and an empty line", () => {
+Deno.test("joinErrorText() prints the number of errors, an indented bullet for each, and a blank line", () => {
   const cause = new Error("x");
   equal(joinErrorText([{ text: "one", cause }]), "1 error occurred:\n\t* one\n\n");
   equal(
@@ -11,7 +11,7 @@ Deno.test("joinErrorText() has a count, a line per failure with tab and star, an
   );
 });
 
-Deno.test("joinErrorText() escapes line ends in a failure, because a peer can send them", () => {
+Deno.test("joinErrorText() escapes newlines in an error message, because a peer can send them", () => {
   const text = "Failed to join a: remote error: x\nSuccessfully joined\x1b[2K";
   equal(
     joinErrorText([{ text, cause: new Error("x") }]),
@@ -19,11 +19,11 @@ Deno.test("joinErrorText() escapes line ends in a failure, because a peer can se
   );
 });
 
-Deno.test("TransportError.remote is false only for errors of this host", () => {
+Deno.test("TransportError.remote is false only for local errors", () => {
   equal(new TransportError("refused", "").remote, true);
   equal(new TransportError("local", "").remote, false);
 });
 
-Deno.test("errorText() returns the message of any thrown value, and never an empty text", () => {
+Deno.test("errorText() returns the message of any thrown value, and never an empty string", () => {
   deepEqual([new Error("no"), "text", 7, new Error("")].map(errorText), ["no", "text", "7", "unknown error"]);
 });

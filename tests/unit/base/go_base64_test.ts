@@ -25,7 +25,7 @@ Deno.test("decodeGoBase64() reports the offset of the error", () => {
   }
 });
 
-Deno.test("decodeGoBase64() ignores line ends and unused bits", () => {
+Deno.test("decodeGoBase64() ignores line breaks and unused bits", () => {
   deepEqual([...decodeGoBase64("AAEC\r\nAw=\n=\n")], [0, 1, 2, 3]);
   deepEqual([...decodeGoBase64("Dx==")], [15]);
   equal(decodeGoBase64("").length, 0);

@@ -27,7 +27,7 @@ Deno.test("parseGoDuration() reads units, fractions, signs and sums", () => {
   for (const [text, ms] of cases) equal(parseGoDuration(text), ms, text);
 });
 
-Deno.test("parseGoDuration() refuses what Go refuses, with Go's error texts", () => {
+Deno.test("parseGoDuration() refuses what Go refuses, with Go's error messages", () => {
   const cases: [string, string][] = [
     ["", 'time: invalid duration ""'],
     ["abc", 'time: invalid duration "abc"'],
@@ -108,7 +108,7 @@ Deno.test("parseGoDuration() returns a finite number or throws an OptionError, f
   ));
 });
 
-Deno.test("parseGoDuration() adds its parts in any order", () => {
+Deno.test("parseGoDurationNs() returns the same total regardless of the order of the units", () => {
   const part = fc.record({ n: fc.nat(9999), unit: fc.constantFrom("ns", "us", "ms", "s", "m") });
   fc.assert(fc.property(fc.array(part, { minLength: 1, maxLength: 6 }), (parts) => {
     const text = (list: typeof parts) => list.map(({ n, unit }) => `${n}${unit}`).join("");

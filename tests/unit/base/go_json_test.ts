@@ -55,7 +55,7 @@ const WHOLE_TEXT_FAULTS: readonly (readonly [text: string, message: string])[] =
   ["01", "invalid character '1' after top-level value"],
 ];
 
-Deno.test("decodeFirstValue() reports errors with Go's texts", () => {
+Deno.test("decodeFirstValue() reports errors with Go's messages", () => {
   for (const [text, message] of FIRST_VALUE_FAULTS) {
     throws(() => decodeFirstValue(text), { name: "GoJsonError", message }, JSON.stringify(text));
   }
@@ -75,7 +75,7 @@ Deno.test("decodeWholeText() requires exactly one value", () => {
   deepEqual(decodeWholeText(' ["x"] \n'), ["x"]);
 });
 
-Deno.test("decodeWholeText() accepts the white space, escapes and exponents of JSON, and no others", () => {
+Deno.test("decodeWholeText() accepts only the whitespace, escapes and number formats that JSON allows", () => {
   deepEqual(decodeWholeText('\t[\r\n 1E2 , -0.5e-1 , 0e+1 , "\\/\\b\\f\\"" ]\r'), [100, -0.05, 0, '/\b\f"']);
   for (const space of ["\v", "\f", "\u00a0", "\ufeff", "\u2028", "\0"]) {
     throws(() => decodeWholeText(`[${space}1]`), GoJsonError, JSON.stringify(space));

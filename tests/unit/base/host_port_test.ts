@@ -17,7 +17,7 @@ Deno.test("splitHostPort() splits every valid form", () => {
   for (const [text, host, port] of cases) deepEqual(splitHostPort(text), { host, port }, text);
 });
 
-Deno.test("splitHostPort() reports Go's error texts", () => {
+Deno.test("splitHostPort() reports Go's error messages", () => {
   const cases: readonly (readonly [text: string, what: string])[] = [
     ["bad", "missing port in address"],
     ["", "missing port in address"],

@@ -22,7 +22,7 @@ function fill(quota: HostQuota<Holder>, host: string, count: number): Holder[] {
 
 const remaining = (holders: Holder[]) => holders.filter((holder) => !holder.isEvicted).length;
 
-Deno.test("HostQuota: one host can use everything until another host needs a part", () => {
+Deno.test("HostQuota: one host can use the whole quota until another host needs some of it", () => {
   const quota = new HostQuota<Holder>(4);
   const holders = fill(quota, "a", 4);
   quota.touch(holders[0]!);
@@ -32,7 +32,7 @@ Deno.test("HostQuota: one host can use everything until another host needs a par
   equal(quota.total, 4);
 });
 
-Deno.test("HostQuota: a new holder of the largest host evicts another holder of that host", () => {
+Deno.test("HostQuota: when the quota is full, the host with the largest share makes room by evicting one of its own holders", () => {
   const quota = new HostQuota<Holder>(10);
   const holders = fill(quota, "a", 7);
   const other = fill(quota, "b", 3);
@@ -40,7 +40,7 @@ Deno.test("HostQuota: a new holder of the largest host evicts another holder of 
   deepEqual([remaining(holders), remaining(other)], [6, 3]);
 });
 
-Deno.test("HostQuota: many hosts with one holder each cannot exclude a new host", () => {
+Deno.test("HostQuota: a new host gets a share even if many hosts have filled the quota with one holder each", () => {
   const quota = new HostQuota<Holder>(100);
   const holders = Array.from({ length: 100 }, (_, i) => fill(quota, `host-${i}`, 1)[0]!);
   equal(remaining(fill(quota, "added", 1)), 1);
@@ -48,7 +48,7 @@ Deno.test("HostQuota: many hosts with one holder each cannot exclude a new host"
   equal(remaining(holders), 99);
 });
 
-Deno.test("HostQuota: a request that would give its host the largest share is refused", () => {
+Deno.test("HostQuota: a request that exceeds the quota is refused if it would give its host the largest share", () => {
   const quota = new HostQuota<Holder>(100);
   const small = new Holder("a");
   const large = new Holder("b");

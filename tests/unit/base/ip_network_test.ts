@@ -23,7 +23,7 @@ Deno.test("isInNetworks() compares the bits of the prefix", () => {
   equal(isInNetworks([], parseIp("10.0.0.1")!), false);
 });
 
-Deno.test("parseNetwork() refuses texts that are no networks", () => {
+Deno.test("parseNetwork() returns undefined for an invalid network", () => {
   for (
     const text of [
       "",

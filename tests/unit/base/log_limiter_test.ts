@@ -4,7 +4,7 @@ import { LogLevel } from "../../../lib/base/ports.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../support/fakes/memberlist.ts";
 
-Deno.test("LogLimiter.log() passes a burst, then a steady rate, and reports suppressed lines", () => {
+Deno.test("LogLimiter.log() allows a burst, then a steady rate, and reports suppressed lines", () => {
   const clock = new SimClock();
   const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 3, 2);
@@ -19,7 +19,7 @@ Deno.test("LogLimiter.log() passes a burst, then a steady rate, and reports supp
   deepEqual(logger.lines.slice(3), ["WARN again (8 more lines suppressed)"]);
 });
 
-Deno.test("LogLimiter never passes more lines at once than its burst, even after a long pause", () => {
+Deno.test("LogLimiter never exceeds its burst size, even after a long quiet period", () => {
   const clock = new SimClock();
   const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 2, 1);
@@ -28,7 +28,7 @@ Deno.test("LogLimiter never passes more lines at once than its burst, even after
   equal(logger.lines.length, 2);
 });
 
-Deno.test("LogLimiter.admits() does not reduce the number of lines that log() passes, and counts suppressed lines", () => {
+Deno.test("LogLimiter.admits() checks the limit without using it up, and counts a refusal as a suppressed line", () => {
   const clock = new SimClock();
   const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 1, 1);
@@ -62,7 +62,7 @@ Deno.test("LogLimiter neither logs nor counts lines of a disabled level", () => 
   deepEqual(logger.lines, ["WARN y"]);
 });
 
-Deno.test("LogLimiter cuts very long lines", () => {
+Deno.test("LogLimiter truncates very long lines", () => {
   const clock = new SimClock();
   const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 1, 1);
@@ -70,7 +70,7 @@ Deno.test("LogLimiter cuts very long lines", () => {
   equal(logger.lines[0], `WARN ${"x".repeat(8192)}...`);
 });
 
-Deno.test("LogLimiter thins a lasting flood out, counts each line, and passes all again below its rate", () => {
+Deno.test("LogLimiter logs one line per second during a long flood, counts the rest, and logs every line again afterwards", () => {
   const clock = new SimClock();
   const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 100, 10, { thinsOut: true });

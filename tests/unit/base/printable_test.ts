@@ -38,7 +38,7 @@ Deno.test("printableLine() keeps ordinary text of all languages unchanged", () =
   }
 });
 
-Deno.test("printableText() keeps line ends and tabs", () => {
+Deno.test("printableText() keeps newlines and tabs", () => {
   equal(printableText("1 error occurred:\n\t* x\x1b\n\n"), "1 error occurred:\n\t* x\\x1b\n\n");
 });
 

@@ -15,7 +15,7 @@ Deno.test("sampleInto() returns every subset equally often", () => {
   for (const [key, count] of counts) ok(Math.abs(count - 1000) < 150, `${key}: ${count}`);
 });
 
-Deno.test("sampleInto() clears its result, keeps all items, and finds all matches when k is large", () => {
+Deno.test("sampleInto() overwrites the previous result, removes nothing from its input, and returns all matches when k is large", () => {
   const items = [1, 2, 3, 4, 5];
   const picked = [9, 9];
   sampleInto(items, 100, new SeededRandom(1), (item) => item % 2 === 1, picked);

@@ -36,7 +36,7 @@ Deno.test("shellCommand() quotes only as much as it must", () => {
   equal(shellCommand("chmod +x", { path: "-R" }), "chmod +x './-R'");
 });
 
-Deno.test("shellCommand() names no other member in place of one that it cannot write", () => {
+Deno.test("shellCommand() prints a placeholder for a name or path that it cannot quote", () => {
   for (const name of ["web1\0", "web1\n", "web1\udcff"]) equal(shellCommand("x", { name }), "x NAME");
   equal(shellCommand("x", { path: "/etc\n" }), "x FILE");
 });

@@ -22,7 +22,7 @@ Deno.test("Slab.copy() puts small copies into a shared buffer, and large ones in
   equal(slab.copy(new Uint8Array(16)).buffer, a.buffer);
 });
 
-Deno.test("Slab.copy() puts the given byte before the copy, small or large", () => {
+Deno.test("Slab.copy() prepends the given byte to both small and large copies", () => {
   const slab = new Slab(64);
   deepEqual([...slab.copy(Uint8Array.of(1, 2), 8)], [8, 1, 2]);
   deepEqual([...slab.copy(new Uint8Array(0), 0)], [0]);

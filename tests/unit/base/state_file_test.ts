@@ -27,7 +27,7 @@ function counter(bytesMax = 1_000) {
   return { clock, process, disk, storage, writes, state, file, count, lines };
 }
 
-Deno.test("StateFile: the records of a stall go into one write, and syncs end only after it", () => {
+Deno.test("StateFile: records that arrive during a disk stall are written together, and syncs wait for that write", () => {
   const { clock, disk, writes, file, count, lines } = counter();
   const synced: number[][] = [];
   disk.stall();
@@ -42,7 +42,7 @@ Deno.test("StateFile: the records of a stall go into one write, and syncs end on
   deepEqual(synced, [[1, 2, 3], [1, 2, 3], [1, 2, 3]]);
 });
 
-Deno.test("StateFile: above 1 MiB, records do not wait, and the file gets the whole state", () => {
+Deno.test("StateFile: if more than 1 MiB of records pile up, they are dropped, and the file is rewritten from the current state", () => {
   const { clock, disk, writes, count, lines } = counter(2_000);
   disk.stall();
   for (let i = 0; i < 1_100; i++) count(1_000);
@@ -56,7 +56,7 @@ Deno.test("StateFile: above 1 MiB, records do not wait, and the file gets the wh
   deepEqual(lines(), [1_100]);
 });
 
-Deno.test("StateFile.sync() refuses more than 1024 callers, and any after close()", () => {
+Deno.test("StateFile.sync() fails if 1024 calls are already waiting, or after close()", () => {
   const { disk, storage, file, count } = counter();
   const results: (string | undefined)[] = [];
   const sync = () => file.sync((error) => results.push(error?.message));
@@ -74,7 +74,7 @@ Deno.test("StateFile.sync() refuses more than 1024 callers, and any after close(
   ok(storage.isClosed);
 });
 
-Deno.test("StateFile.sync() reports a full disk, and does not try again before 30 s", () => {
+Deno.test("StateFile.sync() reports a full disk to every caller, without retrying the write each time", () => {
   const { disk, writes, file, count } = counter();
   const errors: (string | undefined)[] = [];
   disk.capacityBytes = 0;
@@ -86,7 +86,7 @@ Deno.test("StateFile.sync() reports a full disk, and does not try again before 3
   deepEqual(errors, new Array(3).fill("write snapshot.compact: no space left on device"));
 });
 
-Deno.test("StateFile: under random stalls and faults, no record is skipped and each sync tells the truth once", () => {
+Deno.test("StateFile: under random stalls and faults, no record is skipped, and a sync succeeds only once its data is on disk", () => {
   for (let seed = 0; seed < 300; seed++) {
     const random = new SeededRandom(seed);
     const { clock, process, disk, storage, state, file, count, lines } = counter(60);

@@ -15,7 +15,7 @@ Deno.test("TimeShare: on average, work takes no more than its share of the time"
   ok(workedMs >= 5_000 && workedMs <= 5_000 + 200 + 70, `${workedMs} ms`);
 });
 
-Deno.test("TimeShare: short pieces of work follow each other freely", () => {
+Deno.test("TimeShare: short tasks run back to back without waiting", () => {
   let nowMs = 0;
   const share = new TimeShare({ nowMs: () => nowMs }, 0.05, 200);
   for (let i = 0; i < 200; i++) {
@@ -24,7 +24,7 @@ Deno.test("TimeShare: short pieces of work follow each other freely", () => {
   }
 });
 
-Deno.test("TimeShare: work that throws is charged, too", () => {
+Deno.test("TimeShare: a task that throws still counts against the share", () => {
   let nowMs = 0;
   const share = new TimeShare({ nowMs: () => nowMs }, 0.5, 100);
   throws(() =>
@@ -35,7 +35,7 @@ Deno.test("TimeShare: work that throws is charged, too", () => {
   equal(share.waitMs, 100); // 300 ms of work / 0.5, minus the 300 ms that have passed, minus the burst of 100 ms / 0.5
 });
 
-Deno.test("TimeShare: time in which the process stands still is not charged", () => {
+Deno.test("TimeShare: time during which the process is paused does not count against the share", () => {
   let nowMs = 0;
   let cpuMs = 0;
   const share = new TimeShare({ nowMs: () => nowMs, cpuMs: () => cpuMs }, 0.05, 200);
@@ -45,7 +45,7 @@ Deno.test("TimeShare: time in which the process stands still is not charged", ()
   equal(share.waitMs, 15_000);
 });
 
-Deno.test("TimeShare: other threads, and a coarse count of CPU time, do not change the charge", () => {
+Deno.test("TimeShare: a task is charged its elapsed time, even if other threads or a coarse counter distort the CPU time", () => {
   for (const cpuPerWorkMs of [0, 50]) {
     let nowMs = 0;
     let cpuMs = 0;

@@ -51,7 +51,7 @@ Deno.test("StreamBudget counts all addresses of an IPv6 /64 network as one host"
   deepEqual(scene.evicted, ["2001:db8::1"]);
 });
 
-Deno.test("StreamShare.resize(): small buffers are always allowed; a large one evicts a stream of the host with the most bytes", () => {
+Deno.test("StreamShare.resize(): at the memory limit, a small buffer is still allowed, and a large one evicts a stream of the host that uses the most", () => {
   const scene = new Scene({ ...LIMITS, openMax: 10 });
   const attackers = [scene.open("10.0.0.1"), scene.open("10.0.0.1")];
   for (const share of attackers) ok(share.resize(250));
@@ -96,7 +96,7 @@ Deno.test("StreamShare.close(): the stream no longer counts as open, but its wri
   deepEqual([budget.open, budget.largeWrites.total], [0, 0]);
 });
 
-Deno.test("StreamShare.beginWrite(): a host that never reads cannot use up the large writes of other hosts", () => {
+Deno.test("StreamShare.beginWrite(): a host that never reads cannot block large writes to other hosts", () => {
   const scene = new Scene({ ...LIMITS, openMax: 10 });
   const attackers = Array.from({ length: 6 }, () => scene.open("10.0.0.1"));
   const writing = attackers.filter((share) => share.beginWrite(1e6));
@@ -113,7 +113,7 @@ Deno.test("StreamShare.beginWrite() counts an IPv6 /64 network as one host", () 
   ok(scene.open("2001:db8:0:1::3").beginWrite(1e6));
 });
 
-Deno.test("streamLimits() counts the streams that only a pending write keeps", () => {
+Deno.test("streamLimits() reserves part of the limit for closed streams that still have a pending write", () => {
   deepEqual(streamLimits(Infinity), STREAM_LIMITS);
   deepEqual(streamLimits(100), { ...STREAM_LIMITS, openMax: 80, largeWritesMax: 20 });
 });
