@@ -83,7 +83,7 @@ Deno.test("PeerTable uses no more memory when nodes come and go", () => {
   deepEqual([peers.size, rows.size], [10, 11]);
 });
 
-Deno.test("CoordinateClient.update() moves closer or further away, as the round trip requires", () => {
+Deno.test("CoordinateClient.update() moves toward or away from a peer until the distance matches the round-trip time", () => {
   const subject = client();
   const other = at([0.001], 0, 0, 0.1);
   equal(subject.update("far", 0.2, other), undefined);
