@@ -63,7 +63,7 @@ Deno.test("before start() and after stop() all input is ignored and nothing is s
   throws(() => world.start(), StateError);
 });
 
-Deno.test("stop() ends suspicions and pending calls", () => {
+Deno.test("stop() cancels suspicion timers and pending callbacks", () => {
   const world = new World({ isAnswering: true });
   const node = world.addNode("other", 2);
   world.receive(suspect("other", 1, "x"));
@@ -114,7 +114,7 @@ Deno.test("sendUser() sends one message alone, without gossip and without CRC (D
   deepEqual(world.transport.take().map(({ to, bytes }) => [to, [...bytes]]), [["127.0.0.2:7946", [8, 5, 6]]]);
 });
 
-Deno.test("join() contacts at most eight addresses at once, and ends after the last one", () => {
+Deno.test("join() contacts at most eight addresses at once, and finishes after the last one", () => {
   const world = new World(QUIET);
   const results: JoinResult[] = [];
   const addresses = Array.from({ length: 20 }, (_, i) => at(10 + i));
@@ -141,7 +141,7 @@ Deno.test("join() contacts at most eight addresses at once, and ends after the l
   ok(world.logger.matching("DEBUG memberlist: Failed to join 127.0.0.11:7946: dial").length === 1);
 });
 
-Deno.test("join() without addresses ends at once; before start() every address fails", () => {
+Deno.test("join() finishes at once if it has no addresses, and fails for every address before start()", () => {
   const world = new World({ ...QUIET, isNew: true });
   const results: JoinResult[] = [];
   world.memberlist.join([], (result) => results.push(result));
@@ -149,7 +149,7 @@ Deno.test("join() without addresses ends at once; before start() every address f
   deepEqual(results.map(({ contacted, failures }) => [contacted, failures.length]), [[0, 0], [0, 2]]);
 });
 
-Deno.test("join() of the local address counts as a contact, as with HashiCorp's agents", () => {
+Deno.test("join() counts the agent's own address as a successful contact, as HashiCorp's agents do", () => {
   const cluster = memberlistCluster({ seed: 1, size: 1 });
   cluster.startAll();
   const result = cluster.join(cluster.node(0), cluster.node(0));
@@ -159,7 +159,7 @@ Deno.test("join() of the local address counts as a contact, as with HashiCorp's 
   equal(cluster.node(0).memberlist.nodeCount, 1);
 });
 
-Deno.test("leave() without other members ends at once, but after the call (C.14)", () => {
+Deno.test("leave() calls back without delay, but asynchronously, if there are no other members (C.14)", () => {
   const world = new World(QUIET);
   const { list, done } = outcomes();
   world.memberlist.leave(5000, done);
@@ -169,7 +169,7 @@ Deno.test("leave() without other members ends at once, but after the call (C.14)
   deepEqual(list, [undefined]);
 });
 
-Deno.test("leave() sends a dead message from the node itself, and waits for its transmit limit (C.14)", () => {
+Deno.test("leave() gossips a dead message about the local node, and waits until the message reaches its transmit limit (C.14)", () => {
   const world = new World(QUIET);
   world.addNode("other", 2, 1);
   world.runFor(5000);
@@ -216,7 +216,7 @@ Deno.test("leave() sends the leave to a dead member that still pings this node",
   ok(left.length > 0, "b may be alive, and must learn of the leave");
 });
 
-Deno.test("leave() fails after its timeout with the text of HashiCorp's agents", () => {
+Deno.test("leave() times out with the same error message as HashiCorp's agents", () => {
   const world = new World({ options: { ...QUIET.options, gossipIntervalMs: 10_000 } });
   world.addNode("other", 2);
   const { list, done } = outcomes();
@@ -245,7 +245,7 @@ Deno.test("leave() has no effect the second time, or after stop()", () => {
   equal(list.length, 2);
 });
 
-Deno.test("after a leave, pings, push/pulls and gossip continue (C.14)", () => {
+Deno.test("a node that has left still answers pings and push/pulls, and forwards gossip (C.14)", () => {
   const world = new World(QUIET);
   world.addNode("other", 2);
   world.memberlist.leave(5000, () => {});
@@ -289,7 +289,7 @@ Deno.test("updateMeta() announces unchanged metadata too, but without an update 
   deepEqual(list, [undefined]);
 });
 
-Deno.test("updateMeta() also ends when another call of updateMeta() replaces its message", () => {
+Deno.test("updateMeta() succeeds early when a later call replaces its message", () => {
   const world = new World({ options: { ...QUIET.options, gossipIntervalMs: 60_000 } });
   world.addNode("other", 2);
   const first = outcomes();

@@ -49,7 +49,7 @@ function deaths(world: World) {
   return world.takeMessages().flatMap((message) => message.dead ?? []);
 }
 
-Deno.test("death watch: after a refused connection and a failed probe, the member is dead, 2.5 s after its stream ended", () => {
+Deno.test("death watch: a member that refuses connections and fails a probe is declared dead 2.5 s after its stream closed", () => {
   for (const profile of [{}, { probeTimeoutMs: 3_000, suspicionMult: 6 }]) {
     const { world, stream } = watching(3, profile);
     world.receive(suspect("me", 1, "x"));
@@ -78,7 +78,7 @@ Deno.test("death watch: after a refused connection and a failed probe, the membe
   }
 });
 
-Deno.test("death watch: there is no check if the stream ends with a goodbye, or if the member has left", () => {
+Deno.test("death watch: a member is not checked if it closed its stream deliberately, or has left", () => {
   const { world, stream } = watching();
   stream.end(true);
   equal(world.transport.exchanges.length, 0);
@@ -108,7 +108,7 @@ Deno.test("death watch: a member that refuses connections, but answers the probe
   equal(world.logger.matching("Suspect").length, 0);
 });
 
-Deno.test("death watch: a member that has announced itself again is only suspected if the probe fails", () => {
+Deno.test("death watch: a member that fails the probe is suspected, not declared dead, if it has announced a new incarnation", () => {
   const { world, stream } = watching();
   stream.end(false);
   fail(world.transport.exchanges[0]!, "refused");
@@ -117,7 +117,7 @@ Deno.test("death watch: a member that has announced itself again is only suspect
   equal(world.node("other").status, NodeStatus.suspect);
 });
 
-Deno.test("death watch: a member that accepts a connection again after the failed probe is only suspected", () => {
+Deno.test("death watch: a member that fails the probe is suspected, not declared dead, if it then accepts a connection", () => {
   const { world, stream } = watching();
   stream.end(false);
   fail(world.transport.exchanges[0]!, "refused");
@@ -129,7 +129,7 @@ Deno.test("death watch: a member that accepts a connection again after the faile
   equal(world.node("other").status, NodeStatus.suspect);
 });
 
-Deno.test("death watch: if the member accepts a connection and closes it, more connections are tried, ten in total", () => {
+Deno.test("death watch: the agent connects up to ten times to a member that accepts each connection and then closes it", () => {
   const { world, stream } = watching();
   const { exchanges } = world.transport;
   stream.end(false);
@@ -155,7 +155,7 @@ Deno.test("death watch: if the member accepts a connection and closes it, more c
   equal(second.node("other").status, NodeStatus.dead);
 });
 
-Deno.test("death watch: a failed probe without a refused connection begins a suspicion", () => {
+Deno.test("death watch: a member that fails the probe is suspected, not declared dead, if it has not refused a connection", () => {
   for (const kind of ["timeout", "unreachable", "local"] as const) {
     const { world, stream } = watching();
     stream.end(false);
@@ -169,7 +169,7 @@ Deno.test("death watch: a failed probe without a refused connection begins a sus
   }
 });
 
-Deno.test("death watch: an agent that receives no packets only begins a suspicion, except in a cluster of two", () => {
+Deno.test("death watch: an agent that is receiving no packets suspects the member instead of declaring it dead, except in a cluster of two", () => {
   for (const [size, status] of [[2, NodeStatus.dead], [3, NodeStatus.suspect]] as const) {
     const { world, stream } = watching(size);
     stream.end(false);
@@ -180,7 +180,7 @@ Deno.test("death watch: an agent that receives no packets only begins a suspicio
   }
 });
 
-Deno.test("death watch: two ended streams of one member cause one check", () => {
+Deno.test("death watch: a member is checked only once when two of its streams close", () => {
   const { world, stream } = watching();
   const second = new FakeStream();
   stream.end(false);
@@ -199,7 +199,7 @@ Deno.test("death watch: at most 32 checks run at the same time", () => {
   equal(world.transport.exchanges.length, 32);
 });
 
-Deno.test("death watch: leave() and stop() end a check", () => {
+Deno.test("death watch: leave() and stop() cancel a running check", () => {
   for (const end of ["leave", "stop"] as const) {
     const { world, stream } = watching();
     stream.end(false);
@@ -214,7 +214,7 @@ Deno.test("death watch: leave() and stop() end a check", () => {
 /** The duration of the suspicion after a dead message without `Refused`, in a cluster of three. */
 const REPORTED_DEATH_SUSPICION_MS = suspicionMinMs(4, 3, OPTIONS.probeIntervalMs) - 500;
 
-Deno.test("death watch: after a dead message with Refused, the member is dead as soon as it does not accept one connection", () => {
+Deno.test("death watch: a member that a peer reports as crashed is declared dead after one failed connection attempt", () => {
   for (const kind of ["refused", "unreachable", "timeout"] as const) {
     const { world } = watching();
     world.receive(dead("other", 1, "n3", true));
@@ -240,7 +240,7 @@ Deno.test("death watch: after a dead message with Refused, the member is dead as
   }
 });
 
-Deno.test("death watch: if the member accepts the connection, the field Refused has no effect", () => {
+Deno.test("death watch: a member that a peer reports as crashed is only suspected, as long as it accepts a connection", () => {
   const answers: Record<string, (exchange: OpenedExchange) => void> = {
     "answered": ({ sink }) => sink.onReply(ack(0), new FakeStream()),
     "closed": (exchange) => fail(exchange, "closed"),
@@ -260,7 +260,7 @@ Deno.test("death watch: if the member accepts the connection, the field Refused 
   }
 });
 
-Deno.test("death watch: reports are checked at a bounded rate; reports beyond it begin a suspicion", () => {
+Deno.test("death watch: in a flood of crash reports, the first 32 members are checked, and the rest are suspected", () => {
   const { world } = watching(100);
   for (let i = 3; i <= 100; i++) world.receive(dead(`n${i}`, 1, "other", true));
   equal(world.transport.exchanges.length, 32);
@@ -268,7 +268,7 @@ Deno.test("death watch: reports are checked at a bounded rate; reports beyond it
   equal(world.node("n35").status, NodeStatus.suspect);
 });
 
-Deno.test("death watch: a report with an old incarnation has no effect", () => {
+Deno.test("death watch: a crash report about an old incarnation has no effect", () => {
   const { world } = watching();
   world.receive(dead("other", 1, "n3", true));
   world.receive(alive({ incarnation: 2 }));
@@ -279,7 +279,7 @@ Deno.test("death watch: a report with an old incarnation has no effect", () => {
   equal(world.memberlist.counters.refutes, 1, "one about the local node is refuted");
 });
 
-Deno.test("death watch: with the option deathWatch off, the field Refused has no effect", () => {
+Deno.test("death watch: with deathWatch off, a member that a peer reports as crashed is only suspected", () => {
   const world = new World({ isAnswering: true });
   world.addNode("other", 2);
   world.addNode("n3", 3);
@@ -287,7 +287,7 @@ Deno.test("death watch: with the option deathWatch off, the field Refused has no
   equal(world.node("other").status, NodeStatus.suspect);
 });
 
-Deno.test("death watch: a member that refuses connections is only suspected if it still pings 0.5 s after its stream ended", () => {
+Deno.test("death watch: a member that refuses connections is suspected, not declared dead, if it sends a ping 0.5 s after its stream closed", () => {
   // An earlier ping may have been sent just before the process exited.
   for (const [afterMs, status] of [[499, NodeStatus.dead], [500, NodeStatus.suspect]] as const) {
     const { world, stream } = watching();

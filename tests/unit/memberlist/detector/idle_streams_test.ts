@@ -66,7 +66,7 @@ function ask(world: World, sourceNode: string): { stream: FakeStream; isKeptOpen
   return { stream, isKeptOpen };
 }
 
-Deno.test("held streams: an agent asks three members to hold a stream, one member per probe interval", () => {
+Deno.test("idle streams: an agent asks three members to hold a stream, one member per probe interval", () => {
   const world = worldOf(10);
   const { names } = holdAll(world);
   world.runFor(1000);
@@ -78,7 +78,7 @@ Deno.test("held streams: an agent asks three members to hold a stream, one membe
   equal(new Set(names).size, 3);
 });
 
-Deno.test("held streams: in a cluster of fewer than four members, an agent asks every other member", () => {
+Deno.test("idle streams: in a cluster of fewer than four members, an agent asks every other member", () => {
   for (const size of [1, 2, 3]) {
     const world = worldOf(size);
     const { names } = holdAll(world);
@@ -87,7 +87,7 @@ Deno.test("held streams: in a cluster of fewer than four members, an agent asks 
   }
 });
 
-Deno.test("held streams: if a member does not hold the stream, another is asked; after ten failures there is a pause of ten minutes", () => {
+Deno.test("idle streams: if a member does not keep the stream open, the agent tries another, and pauses for ten minutes after ten failures", () => {
   const world = worldOf(30);
   const { exchanges } = world.transport;
   for (let i = 1; i <= 10; i++) {
@@ -106,7 +106,7 @@ Deno.test("held streams: if a member does not hold the stream, another is asked;
   equal(exchanges.length, 12, "as before after one that holds");
 });
 
-Deno.test("held streams: a request from another member ends the pause after ten failures", () => {
+Deno.test("idle streams: an agent that paused after ten failures resumes when another member opens a stream to it", () => {
   const world = worldOf(30);
   const { exchanges } = world.transport;
   for (let i = 1; i <= 10; i++) {
@@ -118,7 +118,7 @@ Deno.test("held streams: a request from another member ends the pause after ten 
   equal(exchanges.length, 11);
 });
 
-Deno.test("held streams: a stream is also replaced if the only other candidate is an agent of HashiCorp", () => {
+Deno.test("idle streams: an expired stream is replaced even if the only other candidate is one of HashiCorp's agents", () => {
   const world = worldOf(3);
   let stream = new FakeStream();
   world.transport.onOpened = (exchange) => {
@@ -138,7 +138,7 @@ Deno.test("held streams: a stream is also replaced if the only other candidate i
   ok(heldSeconds > 0.9 * 3600, `${heldSeconds} s of an hour`);
 });
 
-Deno.test("held streams: the member that opened a stream replaces it after two to three minutes", () => {
+Deno.test("idle streams: the member that opened a stream replaces it after two to three minutes", () => {
   const world = worldOf(10);
   const { names, streams } = holdAll(world);
   world.runFor(2 * MINUTE_MS);
@@ -150,7 +150,7 @@ Deno.test("held streams: the member that opened a stream replaces it after two t
   deepEqual(streams.map(({ isKeptOpen }) => isKeptOpen), [false, false, false, true, true, true]);
 });
 
-Deno.test("held streams: the member that holds a stream for another member closes it after five minutes", () => {
+Deno.test("idle streams: an agent closes an inbound stream after five minutes", () => {
   const world = worldOf(3);
   holdAll(world);
   const { stream, isKeptOpen } = ask(world, "n2");
@@ -161,7 +161,7 @@ Deno.test("held streams: the member that holds a stream for another member close
   ok(!stream.isKeptOpen);
 });
 
-Deno.test("held streams: an agent holds at most one stream for each alive member, and 29 in total", () => {
+Deno.test("idle streams: an agent accepts at most one stream from each live member, and 29 in total", () => {
   const world = worldOf(40);
   const { stream } = ask(world, "n2");
   ok(ask(world, "n2").isKeptOpen);
@@ -172,7 +172,7 @@ Deno.test("held streams: an agent holds at most one stream for each alive member
   ok(ask(world, "n30").isKeptOpen);
 });
 
-Deno.test("held streams: a ping over TCP without the field Hold is answered, and its stream is not held", () => {
+Deno.test("idle streams: a TCP ping without the Hold field is answered, but its stream is not kept open", () => {
   const world = worldOf(3);
   const stream = new FakeStream();
   const reply = world.exchange(FROM, ping({ node: "me", seqNo: 7, sourceNode: "n2" }), stream);
@@ -180,7 +180,7 @@ Deno.test("held streams: a ping over TCP without the field Hold is answered, and
   equal(stream.isKeptOpen, false);
 });
 
-Deno.test("held streams: leave() and stop() close all held streams, and no more are opened", () => {
+Deno.test("idle streams: leave() and stop() close all idle streams, and no more are opened", () => {
   for (const end of ["leave", "stop"] as const) {
     const world = worldOf(10);
     const { exchanges } = world.transport;
@@ -213,7 +213,7 @@ Deno.test("idle streams: while the cluster grows, a member opens only one", () =
   equal(names.length, 3);
 });
 
-Deno.test("held streams: suspected members and members that left are not asked", () => {
+Deno.test("idle streams: suspected members and members that left are not asked", () => {
   const world = worldOf(4);
   const { names } = holdAll(world);
   world.receive(suspect("n2", 1, "x"));
@@ -222,13 +222,13 @@ Deno.test("held streams: suspected members and members that left are not asked",
   deepEqual(names, ["n4"]);
 });
 
-Deno.test("held streams: no other member is asked while a request is unanswered", () => {
+Deno.test("idle streams: no other member is asked while a request is unanswered", () => {
   const world = worldOf(10);
   world.runFor(4_000);
   equal(world.transport.exchanges.length, 1);
 });
 
-Deno.test("held streams: an overloaded agent opens only one stream, and waits longer for it", () => {
+Deno.test("idle streams: an overloaded agent opens only one stream, and waits longer for it", () => {
   const world = new World({ options: OPTIONS, isAnswering: true, canPause: true });
   overload(world);
   const requests: OpenedExchange[] = [];

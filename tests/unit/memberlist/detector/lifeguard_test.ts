@@ -28,7 +28,7 @@ Deno.test("lifeguard: all mechanisms are enabled by default", () => {
   });
 });
 
-Deno.test("lifeguard: an option that is not boolean is rejected with its name", () => {
+Deno.test("lifeguard: a non-boolean option is rejected with an error that names it", () => {
   const lifeguard = { ...LIFEGUARD, buddy: undefined } as unknown as LifeguardOptions;
   throws(() => resolveMemberlistOptions({ name: "a", lifeguard }), {
     name: "OptionError",
@@ -36,7 +36,7 @@ Deno.test("lifeguard: an option that is not boolean is rejected with its name", 
   });
 });
 
-Deno.test("lifeguard: with the option probe off, the health score stays 0, and no nacks are requested", () => {
+Deno.test("lifeguard: with the probe option off, the health score stays 0, and no nacks are requested", () => {
   for (const [options, nacksWanted] of [[{}, true], [without("probe"), false]] as const) {
     const world = silentWorld(3, options);
     world.transport.take();
@@ -48,7 +48,7 @@ Deno.test("lifeguard: with the option probe off, the health score stays 0, and n
   }
 });
 
-Deno.test("lifeguard: with the option suspicion off, every suspicion has the minimum timeout, and confirmations do not count", () => {
+Deno.test("lifeguard: with the suspicion option off, every suspicion has the minimum timeout, and confirmations do not count", () => {
   for (
     const [options, lastsMs, confirmations] of [[{}, 24_000, 1], [without("suspicion"), 4000, 0]] as const
   ) {
@@ -63,7 +63,7 @@ Deno.test("lifeguard: with the option suspicion off, every suspicion has the min
   }
 });
 
-Deno.test("lifeguard: with the option buddy off, a ping to a suspect does not include the suspicion", () => {
+Deno.test("lifeguard: with the buddy option off, a ping to a suspect does not include the suspicion", () => {
   for (const [options, isIncluded] of [[{}, true], [without("buddy"), false]] as const) {
     const world = silentWorld(0, { ...options, retransmitMult: 1 });
     world.receive(suspect("other", 1, "x"));
@@ -160,7 +160,7 @@ Deno.test("reported death: a dead message shortens a running suspicion to the mi
   equal(h0.status, NodeStatus.dead);
 });
 
-Deno.test("reported death: a dead message applies at once if the node itself sent it, or with the option refutableDeaths off", () => {
+Deno.test("reported death: a dead message applies at once if the node itself sent it, or if refutableDeaths is off", () => {
   const world = silentWorld(3);
   world.receive(dead("h1", 1, "h1"));
   equal(world.memberlist.node("h1")!.status, NodeStatus.left);

@@ -39,7 +39,7 @@ Deno.test("onPing() sends the delegate's payload to the sender of the packet", (
   });
 });
 
-Deno.test("onPing() from unknown hosts does not use up the broadcasts for the members", () => {
+Deno.test("onPing() does not use up queued broadcasts on acks to unknown hosts", () => {
   const world = quiet();
   const event = Uint8Array.of(8, 1);
   world.delegate.queue.push(event);
@@ -107,7 +107,7 @@ Deno.test("onPing() answers a ping without a name", () => {
   equal(world.takeMessages()[0]!.ack!.seqNo, 9);
 });
 
-Deno.test("onPing() answers nobody who looks for the node at another address than the advertised one (C.15)", () => {
+Deno.test("onPing() ignores a ping meant for an address that this node does not advertise (C.15)", () => {
   const world = quiet();
   for (const at of ["127.0.0.2:7946", "127.0.0.1:7947"]) world.receive(ping({ node: "me", at }));
   deepEqual(world.takeMessages(), []);
@@ -170,7 +170,7 @@ Deno.test("onIndirectPing(): port 0 means the local bind port, and a v4-mapped t
   equal(world.takeMessages()[0]!.to, "127.0.0.7:7946");
 });
 
-Deno.test("onIndirectPing() answers to the sender of the packet if the message has no source", () => {
+Deno.test("onIndirectPing() replies to the sender of the packet if the message has no source", () => {
   const world = quiet();
   world.receive(
     indirectPing({ ...ASK, sourceAddr: new Uint8Array(0), sourcePort: 0 }),

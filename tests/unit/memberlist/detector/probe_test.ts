@@ -43,7 +43,7 @@ function begun(helpers = 0) {
   return { engine, table, probe, outcomes, seqNo: message!.ping!.seqNo };
 }
 
-Deno.test("Probe: an ack ends the probe, in the direct and in the indirect stage", () => {
+Deno.test("Probe: an ack completes the probe in both the direct and the indirect stage", () => {
   for (const afterMs of [1, 99, 101, 299]) {
     const { engine, probe, outcomes, seqNo } = begun();
     engine.clock.runFor(afterMs);
@@ -55,7 +55,7 @@ Deno.test("Probe: an ack ends the probe, in the direct and in the indirect stage
   }
 });
 
-Deno.test("Probe: if the ack over UDP comes late, a failed ping over TCP is not logged", () => {
+Deno.test("Probe: a failed TCP ping is not logged if a late UDP ack has arrived", () => {
   for (const isAcked of [true, false]) {
     const { engine, seqNo } = begun();
     engine.clock.runFor(101);
@@ -82,7 +82,7 @@ Deno.test("Probe: without an ack, the probe fails at the given deadline", () => 
   equal(probe.missingNacks, 3);
 });
 
-Deno.test("Probe: missingNacks counts the helpers without a nack", () => {
+Deno.test("Probe: missingNacks counts the peers that were asked for an indirect ping and sent no nack", () => {
   const { engine, probe, seqNo } = begun(3);
   engine.acks.onNack(seqNo);
   engine.clock.runFor(200);
@@ -92,7 +92,7 @@ Deno.test("Probe: missingNacks counts the helpers without a nack", () => {
   equal(begun(0).probe.missingNacks, 1, "without helpers the failure itself counts");
 });
 
-Deno.test("Probe: an ack over TCP counts at the deadline, but not in a later probe", () => {
+Deno.test("Probe: a TCP ack takes effect at the deadline, and does not carry over to the next probe", () => {
   const { engine, probe, outcomes, seqNo } = begun();
   engine.clock.runFor(100);
   const [exchange] = engine.transport.exchanges;
@@ -108,7 +108,7 @@ Deno.test("Probe: an ack over TCP counts at the deadline, but not in a later pro
   deepEqual(outcomes, [ProbeOutcome.failed, ProbeOutcome.ackedOverTcp, ProbeOutcome.failed]);
 });
 
-Deno.test("Probe: there is no accusation if the target's address has changed", () => {
+Deno.test("Probe: a failed probe does not accuse a target whose address has changed", () => {
   const { engine, table, probe } = begun();
   engine.clock.runFor(300);
   table.change(table.get("other")!, { address: Address.fromHost("127.0.0.77", 7946) });

@@ -43,7 +43,7 @@ function untilPing(world: World, to = "127.0.0.2:7946"): Message {
   return found;
 }
 
-Deno.test("Prober: a ping has the names and the address of its target and source (C.10.1)", () => {
+Deno.test("Prober: a ping carries the target's name, and the sender's name and address (C.10.1)", () => {
   const { world } = probing();
   const { ping } = untilPing(world);
   equal(ping!.node, "other");
@@ -98,7 +98,7 @@ Deno.test("Prober: only the first ack counts, and acks with unknown sequence num
   equal(world.delegate.pings.length, 1);
 });
 
-Deno.test("Prober: an ack for a ping of another agent is ignored, also when both agents have just started", () => {
+Deno.test("Prober: an ack for another agent's ping is ignored, even if both agents have just started", () => {
   const { world } = probing();
   const { world: another } = probing(0, { name: "another", seed: 2 });
   untilPing(world);
@@ -106,7 +106,7 @@ Deno.test("Prober: an ack for a ping of another agent is ignored, also when both
   equal(world.delegate.pings.length, 0);
 });
 
-Deno.test("Prober: without an ack, helpers ping the target for us, and the target is pinged over TCP (C.10.4)", () => {
+Deno.test("Prober: if no ack arrives in time, the agent asks three peers to ping the target, and also tries TCP (C.10.4)", () => {
   const { world } = probing(5);
   const { ping } = untilPing(world);
   world.transport.take();
@@ -134,7 +134,7 @@ Deno.test("Prober: without an ack, helpers ping the target for us, and the targe
   ok(world.logger.lines.includes("DEBUG memberlist: Failed UDP ping: other (timeout reached)"));
 });
 
-Deno.test("Prober: helpers are alive, and neither the local node nor the target", () => {
+Deno.test("Prober: only live peers other than the target are asked for indirect pings", () => {
   const { world } = probing(3);
   world.receive(suspect("h0", 1, "x"));
   world.receive(dead("h1", 1, "x"));
@@ -147,7 +147,7 @@ Deno.test("Prober: helpers are alive, and neither the local node nor the target"
   );
 });
 
-Deno.test("Prober: members with old protocol versions are not asked for nacks, or not pinged over TCP", () => {
+Deno.test("Prober: nack requests and TCP pings are skipped for members whose protocol version is too old", () => {
   const { world } = probing();
   world.receive(
     alive({ node: "h", addr: Uint8Array.of(127, 0, 0, 9), vsn: Uint8Array.of(1, 3, 2, 2, 5, 5) }),
@@ -168,7 +168,7 @@ Deno.test("Prober: TCP pings can be disabled", () => {
   equal(world.transport.exchanges.length, 0);
 });
 
-Deno.test("Prober: a late ack prevents a suspicion. It gives a round-trip time, but a forwarded one does not (C.10.4)", () => {
+Deno.test("Prober: a late ack prevents a suspicion, and yields a round-trip time unless it was forwarded (C.10.4)", () => {
   for (const isForwarded of [false, true]) {
     const { world, other } = probing(3);
     const { ping } = untilPing(world);
@@ -182,7 +182,7 @@ Deno.test("Prober: a late ack prevents a suspicion. It gives a round-trip time, 
   }
 });
 
-Deno.test("Prober: an ack over TCP counts at the deadline, with a warning and a lower health score (C.10.4)", () => {
+Deno.test("Prober: a probe that is answered only over TCP succeeds at the deadline, logs a warning, and lowers the health score (C.10.4)", () => {
   const { world, other } = probing();
   world.receive(suspect("me", 1, "x"));
   const { ping } = untilPing(world);
@@ -210,7 +210,7 @@ Deno.test("Prober: a wrong, malformed or missing reply over TCP does not count a
   }
 });
 
-Deno.test("Prober: without an ack until the deadline, the target becomes suspect, with its incarnation at the start (C.10.5)", () => {
+Deno.test("Prober: a target that sends no ack by the deadline is suspected, and the suspicion is gossiped (C.10.5)", () => {
   const { world, other } = probing();
   untilPing(world);
   world.runFor(600);
@@ -228,7 +228,7 @@ Deno.test("Prober: without an ack until the deadline, the target becomes suspect
   equal(world.memberlist.counters.probesFailed, 1);
 });
 
-Deno.test("Prober: a target with a newer incarnation than at the start is not suspected", () => {
+Deno.test("Prober: a target that raises its incarnation during a failed probe is not suspected", () => {
   const { world, other } = probing();
   untilPing(world);
   world.receive(alive({ incarnation: 2 }));
@@ -237,7 +237,7 @@ Deno.test("Prober: a target with a newer incarnation than at the start is not su
   equal(other.status, NodeStatus.alive);
 });
 
-Deno.test("Prober: a target whose name another node took during the probe is not suspected", () => {
+Deno.test("Prober: a failed probe causes no suspicion if another node has taken over the target's name", () => {
   const { world, other } = probing();
   world.receive(alive({ incarnation: 5 }));
   untilPing(world);
@@ -249,14 +249,14 @@ Deno.test("Prober: a target whose name another node took during the probe is not
   equal(other.incarnation, 6);
 });
 
-Deno.test("Prober: without helpers, a failed probe raises the health score by 1 (C.10.5)", () => {
+Deno.test("Prober: without indirect pings, a failed probe raises the health score by 1 (C.10.5)", () => {
   const { world } = probing();
   untilPing(world);
   world.runFor(1001);
   equal(world.memberlist.healthScore, 1);
 });
 
-Deno.test("Prober: with helpers, a failed probe raises the health score by the number of missing nacks (C.10.5, Lifeguard IV-A)", () => {
+Deno.test("Prober: with indirect pings, a failed probe raises the health score by the number of missing nacks (C.10.5, Lifeguard IV-A)", () => {
   for (const [nacks, score] of [[3, 0], [2, 1], [0, 3]] as const) {
     const { world } = probing(3);
     const { ping } = untilPing(world);
@@ -304,7 +304,7 @@ Deno.test("Prober: a ping to a suspect includes the suspicion, with CRC and with
   equal(messages[1]!.ping!.node, "other");
 });
 
-Deno.test("Prober: if a ping cannot be sent, helpers are asked at once (0.10.1)", () => {
+Deno.test("Prober: if a ping cannot be sent, indirect pings are requested at once (0.10.1)", () => {
   const { world } = probing(1);
   const { ping } = untilPing(world);
   world.transport.isRefusing = true;
@@ -455,7 +455,7 @@ Deno.test("Prober: among three simulated nodes, a crash is detected after 4 to 8
   ok(tookMs >= 4_000 && tookMs < 8_000, `${tookMs}`);
 });
 
-Deno.test("Prober: TCP pings need protocol version 3, and only helpers with version 4 are expected to send a nack", () => {
+Deno.test("Prober: TCP pings need protocol version 3, and only peers with version 4 are expected to send a nack", () => {
   const { world } = probing();
   for (const pMax of [3, 4]) {
     const vsn = Uint8Array.of(1, pMax, 2, 2, 5, 5);
@@ -473,7 +473,7 @@ Deno.test("Prober: TCP pings need protocol version 3, and only helpers with vers
   deepEqual([world.memberlist.counters.probesFailed, world.memberlist.healthScore], [1, 0]);
 });
 
-Deno.test("Prober: a pause past the deadline raises the health score, gives no round-trip time, and is not a lost ping", () => {
+Deno.test("Prober: if the agent is paused past the deadline, it raises its health score, and records neither a round trip nor a lost ping", () => {
   for (const isAcked of [true, false]) {
     const world = new ObservedWorld();
     const other = world.addNode("other", 2);
@@ -539,7 +539,7 @@ Deno.test("Prober: an overloaded agent waits longer for acks, and counts its pro
   ok(world.metrics.valuesOf("memberlist.degraded.probe").length > 0);
 });
 
-Deno.test("Prober: a failed probe names another live member that advertises the same address", () => {
+Deno.test("Prober: the log line for a failed probe names another live member that advertises the same address", () => {
   for (
     const [host, hasLeft, note] of [
       [2, false, " (other and twin both advertise 127.0.0.2:7946)"],

@@ -47,7 +47,7 @@ Deno.test("unreached members: a member whose probe fails is unreached, but this 
   equal(world.takeMessages().some(({ ping }) => ping?.sourceNode === ""), false);
 });
 
-Deno.test("unreached members: an answer to the retry clears the mark, and the loss stays recent for 15 probe intervals", () => {
+Deno.test("unreached members: a member that answers the retry counts as reached, but the packet loss is remembered for 15 probe intervals", () => {
   const { unreached, retries, lose, tick } = tracking(3);
   tick(20);
   lose("n1", true);
@@ -70,7 +70,7 @@ Deno.test("unreached members: members that failed or were removed are dropped", 
   equal(unreached.isEmpty, true);
 });
 
-Deno.test("unreached members: above 32 members, the oldest is pinged every five probe intervals, except during overload or loss", () => {
+Deno.test("unreached members: above 32 members, the one unreached longest is pinged every five probe intervals, except during overload or packet loss", () => {
   for (
     const [size, slackMs, hasLoss, expected] of [
       [33, 0, false, ["n1", "n1"]],

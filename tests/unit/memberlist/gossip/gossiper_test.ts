@@ -68,7 +68,7 @@ function rested(others: number, options = {}) {
 /** A message about another member. It is passed on. */
 const NEWS = alive({ node: "n2", addr: Uint8Array.of(127, 0, 0, 2), incarnation: 2 });
 
-Deno.test("Gossiper: a message that is passed on goes to gossipNodes members at once, then with the ticks", () => {
+Deno.test("Gossiper: a received message is forwarded to gossipNodes members at once, and then again at the following ticks", () => {
   const { world, sentMs } = rested(9);
   world.receive(NEWS);
   equal(sentMs.length, 0, "not from within the packet: more messages may follow");
@@ -103,7 +103,7 @@ Deno.test("Gossiper: a message that this agent creates is sent to four members a
   }
 });
 
-Deno.test("MembershipBroadcasts: the messages that the local node creates are its own, even those about other nodes", () => {
+Deno.test("MembershipBroadcasts: a message counts as own if the local node created it, even about another node, and otherwise as relayed", () => {
   const origins: string[] = [];
   const onQueued = (urgency: string) => origins.push(urgency);
   const news = new MembershipBroadcasts(
@@ -145,7 +145,7 @@ Deno.test("Gossiper: early rounds with many messages are less frequent", () => {
   ok(sentMs.length >= 50 && sentMs.length <= 50 + 10 + 200 / 6, `${sentMs.length}`);
 });
 
-Deno.test("Gossiper: messages that are queued together leave in one packet, also in early rounds", () => {
+Deno.test("Gossiper: messages that are queued together are sent in one packet, even in an early round", () => {
   const { world } = rested(1);
   for (let i = 0; i < 20; i++) {
     world.delegate.queue.push(Uint8Array.of(8, i));
@@ -260,7 +260,7 @@ Deno.test("Gossiper: after stop(), queued messages arm no timer", () => {
   deepEqual(world.transport.take(), []);
 });
 
-Deno.test("Gossiper: a single join is passed on at once, but further joins wait for the next tick", () => {
+Deno.test("Gossiper: a single join is passed on at once, but later joins wait for the next tick", () => {
   const { world, sentMs } = rested(9);
   world.addNode("first", 101);
   world.runFor(0);

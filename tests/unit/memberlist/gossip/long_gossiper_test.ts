@@ -23,7 +23,7 @@ function finish(world: World): OpenedExchange[] {
   return finished;
 }
 
-Deno.test("LongGossiper sends its own message once to each live member, and a received one to as many as the transmit limit", () => {
+Deno.test("LongGossiper sends its own messages to every live member, and forwards other messages up to the transmit limit", () => {
   const world = alone(20);
   world.memberlist.gossipLong(message(1), true);
   equal(new Set(finish(world).map(({ to }) => to)).size, 20);
@@ -36,7 +36,7 @@ Deno.test("LongGossiper sends its own message once to each live member, and a re
   equal(new Set(passedOn).size, 10);
 });
 
-Deno.test("LongGossiper sends one message after the other to each member, and drops the rest if one fails", () => {
+Deno.test("LongGossiper sends each member one message at a time, and drops that member's queue if a send fails", () => {
   const world = alone(2);
   for (const id of [1, 2, 3]) world.memberlist.gossipLong(message(id), true);
   const [first, second] = world.transport.exchanges.splice(0);
@@ -49,7 +49,7 @@ Deno.test("LongGossiper sends one message after the other to each member, and dr
   equal(finish(world).length, 2, "both get the next message");
 });
 
-Deno.test("LongGossiper limits the open connections, the waiting messages and the rate", () => {
+Deno.test("LongGossiper limits its open connections, queue length and bandwidth", () => {
   const world = alone(100);
   for (let i = 0; i < 300; i++) world.memberlist.gossipLong(message(i, 9_000), true);
   equal(world.transport.exchanges.length, 64);
@@ -77,7 +77,7 @@ Deno.test("LongGossiper sends nothing after a stop", () => {
   equal(world.clock.armedCount, 0);
 });
 
-Deno.test("LongGossiper drops the messages that wait for a member that has left", () => {
+Deno.test("LongGossiper drops queued messages for a member that has left", () => {
   const world = alone(1);
   for (const id of [1, 2]) world.memberlist.gossipLong(message(id), true);
   world.receive(dead("n2", 1, "n2"));

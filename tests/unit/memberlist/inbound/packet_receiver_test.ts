@@ -161,7 +161,7 @@ Deno.test("packets with a wrong or a missing label are dropped (A.8)", () => {
   deepEqual(counted(world), { labelMismatches: 2 });
 });
 
-Deno.test("the label is before the encrypted packet, and is authenticated (A.7, A.8)", () => {
+Deno.test("the label precedes the encrypted packet, and is authenticated (A.7, A.8)", () => {
   const keyring = new Keyring([new Uint8Array(32).fill(1)]);
   const world = new World({ options: { ...QUIET, label: "ours" }, keyring });
   const seal = (label: string, aad: string, message: Uint8Array) => {
@@ -319,7 +319,7 @@ Deno.test("MessageType has the types of the protocol (A.1)", () => {
   });
 });
 
-Deno.test("the metrics count the bytes of each datagram, inbound and outbound, also of malformed ones", () => {
+Deno.test("the metrics count the bytes of each datagram, inbound and outbound, including malformed ones", () => {
   const world = quiet();
   world.transport.take();
   world.metrics.entries.length = 0;

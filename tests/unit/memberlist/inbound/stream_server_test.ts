@@ -39,7 +39,7 @@ Deno.test("a ping on a stream is answered without a payload (B)", () => {
   equal(ask(world, ping({ seqNo: 8 })) !== null, true, "without a name it is for us");
 });
 
-Deno.test("the ack to a ping with a report request has the report in the field Answer; the rate is bounded (C.15)", () => {
+Deno.test("a ping that requests a report gets it in the ack's Answer field, subject to a rate limit (C.15)", () => {
   const world = new World(QUIET);
   const request = ping({ node: "me", seqNo: 7, ask: Uint8Array.of(1) });
   const answer = () => messagesOf(ask(world, request)!)[0]!.ack!.answer;
@@ -51,7 +51,7 @@ Deno.test("the ack to a ping with a report request has the report in the field A
   deepEqual([answer(), answer()], [Uint8Array.of(4, 5), new Uint8Array(0)]);
 });
 
-Deno.test("report requests above 4 KiB and reports above 60 KiB give a plain ack (C.15)", () => {
+Deno.test("the ack omits the report if the request exceeds 4 KiB or the report exceeds 60 KiB (C.15)", () => {
   const world = new World(QUIET);
   const lengthFor = (requestBytes: number, reportBytes: number) => {
     world.delegate.report = new Uint8Array(reportBytes);
@@ -65,13 +65,13 @@ Deno.test("report requests above 4 KiB and reports above 60 KiB give a plain ack
   ]);
 });
 
-Deno.test("the stream of a ping for the node at another address is closed without a reply (C.15)", () => {
+Deno.test("a stream is closed without a reply if its ping is meant for another address (C.15)", () => {
   const world = new World();
   equal(ask(world, ping({ node: "me", at: "127.0.0.2:7946" })), null);
   equal(ask(world, ping({ node: "me", at: "127.0.0.1:7946" })) !== null, true);
 });
 
-Deno.test("the stream of a ping for another name is closed without a reply (B)", () => {
+Deno.test("a stream is closed without a reply if its ping is meant for another node (B)", () => {
   const world = new World(QUIET);
   equal(ask(world, ping({ node: "other", seqNo: 7 })), null);
   equal(world.memberlist.counters.strayPings, 1);
@@ -100,7 +100,7 @@ Deno.test("a user message on a stream goes to the delegate, without a reply (B)"
   deepEqual(world.delegate.userMessages, [Uint8Array.of(3, 1, 2)]);
 });
 
-Deno.test("a stream with a message that is no request is closed without a reply (A.1)", () => {
+Deno.test("a stream is closed without a reply if its message is not a request (A.1)", () => {
   const world = new World(QUIET);
   for (const type of [1, 2, 3, 4, 5, 7, 11, 12, 13, 77]) {
     equal(ask(world, Uint8Array.of(type, 0x80)), null, `${type}`);
@@ -190,7 +190,7 @@ Deno.test("inbound streams are logged at debug level, at a bounded rate", () => 
   ok(lines > 0 && lines <= 50, `${lines}`);
 });
 
-Deno.test("a stream with another label or key is counted as such, and one of another program is not", () => {
+Deno.test("a stream with the wrong label or encryption is counted as a mismatch, but an HTTP request is not", () => {
   const counted = (world: World, request: Uint8Array) => {
     ask(world, request);
     const { labelMismatches, undecryptable, streamsFailed } = world.memberlist.counters;

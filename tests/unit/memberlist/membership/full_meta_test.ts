@@ -2,7 +2,7 @@
 import { deepEqual } from "../../../support/assert.ts";
 import { alive, World } from "../../../support/fakes/memberlist.ts";
 
-Deno.test("alive: a new minimum version with the same metadata is an update, as after an upgrade with full tags", () => {
+Deno.test("alive: a new minimum version causes an update event even if the metadata is unchanged, as when a node with full tags is upgraded", () => {
   const world = new World({ isAnswering: true });
   const meta = new Uint8Array(512);
   world.receive(alive({ incarnation: 1, meta }));

@@ -24,7 +24,7 @@ Deno.test("local member: updateMeta() copies the metadata", () => {
   deepEqual([...world.memberlist.local.meta], [1, 2]);
 });
 
-Deno.test("local member: the start, an update and the leave are counted in the metrics, and the leave is the reason for the status", () => {
+Deno.test("local member: the metrics count its start, update and leave, and the leave is recorded as the reason for its status", () => {
   const world = new World();
   world.updateMeta(() => {});
   world.memberlist.leave(1_000, () => {});

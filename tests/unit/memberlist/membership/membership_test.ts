@@ -92,7 +92,7 @@ Deno.test("alive: an old or equal incarnation is ignored and not passed on (C.3.
   deepEqual(world.gossipAbout("other"), []);
 });
 
-Deno.test("alive: if the same incarnation has other metadata, the node itself receives the known data, at a limited rate", () => {
+Deno.test("alive: if a node's metadata changes without a new incarnation, the node is sent the known metadata, subject to a rate limit", () => {
   const world = new World({ options: { probeIntervalMs: 1e9, pushPullIntervalMs: 0 } });
   const known = { node: "b", addr: Uint8Array.of(127, 0, 0, 2), incarnation: 3, meta: Uint8Array.of(1) };
   world.receive(alive(known));
@@ -127,7 +127,7 @@ Deno.test("alive: if a node that left or died returns with an old incarnation, i
   }
 });
 
-Deno.test("alive: a node that is dead or has left learns this when it pings, or announces an old incarnation", () => {
+Deno.test("alive: a node that has been dead or left for a minute is sent a suspicion when it pings or announces an old incarnation", () => {
   const old = alive({ node: "b", addr: Uint8Array.of(127, 0, 0, 2) });
   for (const [from, sign] of [["b", old], ["me", old], ["me", ping({ sourceNode: "b" })]] as const) {
     const world = new World({ options: { probeIntervalMs: 1e9, refutableDeaths: false } });
@@ -141,7 +141,7 @@ Deno.test("alive: a node that is dead or has left learns this when it pings, or 
   }
 });
 
-Deno.test("alive: new metadata is an update event, new versions alone are not (C.3.8)", () => {
+Deno.test("alive: new metadata causes an update event, but a new protocol version alone does not (C.3.8)", () => {
   const world = new World({ isAnswering: true });
   const node = world.addNode("other", 2);
   world.delegate.take();
@@ -169,7 +169,7 @@ Deno.test("alive: port 0 means the local bind port", () => {
   equal(world.gossipAbout("other")[0]!.alive!.port, 7111);
 });
 
-Deno.test("alive: an address of other than 4 or 16 bytes, or an empty name, is malformed", () => {
+Deno.test("alive: a message is malformed if its name is empty, or its address is not 4 or 16 bytes long", () => {
   const world = new World({ isAnswering: true });
   for (const length of [0, 3, 5, 15, 17]) world.receive(alive({ addr: new Uint8Array(length) }));
   world.receive(alive({ node: "" }));
@@ -259,13 +259,13 @@ Deno.test("alive: invalid or missing versions are ignored (C.3.2, C.9)", () => {
   equal(world.memberlist.counters.nodesRefused, 5);
 });
 
-Deno.test("alive: more than six version bytes are passed on as six", () => {
+Deno.test("alive: only the first six version bytes are passed on", () => {
   const world = new World({ isAnswering: true });
   world.receive(alive({ vsn: Uint8Array.of(1, 5, 2, 2, 5, 5, 77) }));
   equal(world.gossipAbout("other")[0]!.alive!.vsn.length, 6);
 });
 
-Deno.test("alive: a known name at another address or port is a conflict, if the node answers at the known one (C.3.4)", () => {
+Deno.test("alive: a known name at a new address or port is a conflict if the node still answers at its old address (C.3.4)", () => {
   const world = new World({ isAnswering: true });
   const node = world.addNode("other", 2);
   world.delegate.take();
@@ -303,7 +303,7 @@ Deno.test("alive: another node can take the name of one that left, after it has 
   ]);
 });
 
-Deno.test("alive: the v4-mapped form of an address is no conflict, and the newest bytes are passed on", () => {
+Deno.test("alive: the v4-mapped form of an address is not a conflict, and the most recently announced form is passed on", () => {
   const world = new World({ isAnswering: true });
   const node = world.addNode("other", 2);
   world.delegate.take();
@@ -318,7 +318,7 @@ Deno.test("alive: the v4-mapped form of an address is no conflict, and the newes
   equal(node.ip.length, 16, "an older message changes nothing");
 });
 
-Deno.test("alive: a full table in which all nodes have answered accepts no new nodes, but updates of known nodes", () => {
+Deno.test("alive: a full table whose nodes have all answered refuses new nodes, but still accepts updates", () => {
   const { engine, membership } = createMembership(new NodeTable(new SeededRandom(1), 2));
   const message = { ...createAlive(), incarnation: 1, addr: Uint8Array.of(1, 2, 3, 4), vsn: SERF_VSN };
   membership.onAlive({ ...message, node: "a" });
@@ -338,7 +338,7 @@ Deno.test("alive about the local node: an echo or an older incarnation is ignore
   equal(world.memberlist.counters.refutes, 0);
 });
 
-Deno.test("alive about the local node: other content, or a higher incarnation, is refuted (C.3.7, C.6)", () => {
+Deno.test("alive about the local node: a message with different metadata, different versions or a higher incarnation is refuted (C.3.7, C.6)", () => {
   const world = new World({ isAnswering: true });
   world.receive(alive({ ...ME, incarnation: 60 }));
   equal(world.memberlist.local.incarnation, 61);
@@ -370,7 +370,7 @@ Deno.test("messages about the local node are refuted, even if the same message a
   }
 });
 
-Deno.test("alive about the local node: the v4-mapped form of its address is no conflict", () => {
+Deno.test("alive about the local node: the v4-mapped form of its address is not a conflict", () => {
   const world = new World({ isAnswering: true });
   world.receive(alive({ ...ME, addr: toV4Mapped(ME.addr), incarnation: 4 }));
   equal(world.memberlist.counters.conflicts, 0);
@@ -378,7 +378,7 @@ Deno.test("alive about the local node: the v4-mapped form of its address is no c
   equal(world.memberlist.local.ip.length, 4, "our own announcement stays as it is");
 });
 
-Deno.test("alive about the local node from another address is a name conflict, if a node answers there (C.3.4, D.10)", () => {
+Deno.test("alive about the local node: a different address is a name conflict if a node answers there (C.3.4, D.10)", () => {
   const world = new World({ isAnswering: true });
   world.delegate.take();
   world.receive(alive({ ...ME, addr: Uint8Array.of(127, 0, 0, 8), incarnation: 60 }));
@@ -413,7 +413,7 @@ Deno.test("suspect: unknown nodes, older incarnations and dead nodes are ignored
   equal(node.incarnation, 3);
 });
 
-Deno.test("suspect about the local node is refuted if the incarnation is not old (C.4, C.6)", () => {
+Deno.test("a suspect message about the local node is refuted unless its incarnation is outdated (C.4, C.6)", () => {
   const world = new World({ isAnswering: true });
   world.addNode("other", 2);
   world.runFor(5000);
@@ -446,7 +446,7 @@ Deno.test("suspicion: among three nodes the suspect is declared dead after 4 s (
   deepEqual(deaths[0]!.dead, { incarnation: 1, node: "other", from: "me", refused: false });
 });
 
-Deno.test("suspicion: confirmations of different members shorten the suspicion, and only these are passed on (C.7)", () => {
+Deno.test("suspicion: a confirmation shortens the timeout and is passed on, and each member counts only once (C.7)", () => {
   const world = new World({ isAnswering: true });
   world.silent.add("other");
   const node = world.addNode("other", 2);
@@ -468,7 +468,7 @@ Deno.test("suspicion: confirmations of different members shorten the suspicion, 
   equal(node.status, NodeStatus.dead);
 });
 
-Deno.test("suspicion: after a confirmation whose new deadline is in the past, the node has one probe timeout left", () => {
+Deno.test("suspicion: if a confirmation moves the deadline into the past, the node still gets one more probe timeout", () => {
   const world = new World({ isAnswering: true });
   world.silent.add("other");
   const node = world.addNode("other", 2);
@@ -521,7 +521,7 @@ Deno.test("dead: alive and suspect nodes become dead, with an event, and the mes
   deepEqual(world.delegate.take(), []);
 });
 
-Deno.test("dead from the node itself means that it left (C.5)", () => {
+Deno.test("a dead message that a node sends about itself marks it as left (C.5)", () => {
   const world = new World({ isAnswering: true });
   const node = world.addNode("other", 2);
   world.receive(dead("other", 1, "other"));
@@ -534,7 +534,7 @@ Deno.test("dead: unknown nodes are not added (C.5)", () => {
   equal(world.memberlist.nodeCount, 1);
 });
 
-Deno.test("dead: a node returns only with a higher incarnation, and joins again", () => {
+Deno.test("dead: a dead node can rejoin only with a higher incarnation", () => {
   const world = new World(WITHOUT_REFUTABLE_DEATHS);
   const node = world.addNode("other", 2, 4);
   world.receive(suspect("other", 4, "x"));
@@ -547,7 +547,7 @@ Deno.test("dead: a node returns only with a higher incarnation, and joins again"
   deepEqual(world.delegate.take(), ["join other"]);
 });
 
-Deno.test("dead about the local node is refuted with a higher incarnation: 51 for 50 (C.6)", () => {
+Deno.test("a dead message about the local node is refuted with the next higher incarnation (C.6)", () => {
   const world = new World({ isAnswering: true });
   world.addNode("other", 2);
   world.receive(dead("me", 50, "x"));
@@ -610,7 +610,7 @@ Deno.test("push/pull: unknown nodes are added if they are alive (C.8)", () => {
   deepEqual(world.memberlist.nodes.map(({ name }) => name).sort(), ["a", "me"]);
 });
 
-Deno.test("push/pull: if the received state has a node as dead or left, the local node only suspects it (C.8)", () => {
+Deno.test("push/pull: a live node that the peer lists as dead or left is only suspected (C.8)", () => {
   const world = new World({ isAnswering: true });
   const states = { d: NodeStatus.dead, s: NodeStatus.suspect, l: NodeStatus.left };
   for (const name of Object.keys(states)) world.receive(alive({ node: name }));
@@ -619,7 +619,7 @@ Deno.test("push/pull: if the received state has a node as dead or left, the loca
   equal(world.gossipAbout("d", 400)[0]!.suspect!.from, "me");
 });
 
-Deno.test("push/pull: after a restart, a state with the local node as dead at k is refuted with k + 1 (C.6)", () => {
+Deno.test("push/pull: if the peer lists the restarted local node as dead or left, the node refutes this with the next higher incarnation (C.6)", () => {
   const world = new World({ isAnswering: true });
   mergeState(world, [{
     name: "me",
@@ -638,7 +638,7 @@ Deno.test("push/pull: after a restart, a state with the local node as dead at k 
   equal(world.memberlist.local.status, NodeStatus.alive);
 });
 
-Deno.test("push/pull: after a restart, a state with the local node as alive at k is refuted too", () => {
+Deno.test("push/pull: if the peer lists the restarted local node as alive with a higher incarnation, the node refutes this", () => {
   const world = new World({ isAnswering: true });
   mergeState(world, [{ name: "me", addr: Uint8Array.of(127, 0, 0, 1), incarnation: 5 }]);
   equal(world.memberlist.local.incarnation, 6);
@@ -656,7 +656,7 @@ Deno.test("after a leave, messages about the local node are ignored (C.3.1)", ()
   equal(world.memberlist.counters.refutes, 0);
 });
 
-Deno.test("dead: a node that has returned and left again stays gone, if its alive message arrives last", () => {
+Deno.test("dead: a delayed alive message does not revive a node that has since left again", () => {
   for (const from of ["other", "third"]) {
     const world = new World(WITHOUT_REFUTABLE_DEATHS);
     world.addNode("other", 2, 1);
@@ -722,7 +722,7 @@ Deno.test("suspicions, refutations and incompatible versions are recorded for th
   equal(world.logger.matching("'new' because protocol version(s) are wrong: [1 9 9 2 5 5]").length, 1);
 });
 
-Deno.test("alive: only a dead node counts as returned, and an update keeps the time of the last change of status", () => {
+Deno.test("alive: a return is counted only for a dead node, and a plain update does not reset the time of the last status change", () => {
   const cases = [[[], 0, 0], [[suspect("other", 1, "x")], 0, 10], [[dead("other", 1, "other")], 0, 10], [
     [dead("other", 1, "x")],
     1,

@@ -37,7 +37,7 @@ function suspicionPings(world: World): (readonly [Message, Message])[] {
   );
 }
 
-Deno.test("final ping: a suspect receives two pings with the suspicion before its deadline; without an ack it is then dead", () => {
+Deno.test("final ping: a suspect is pinged twice before its deadline, and is declared dead if it does not answer", () => {
   for (const [finalPings, expected] of [[true, 2], [false, 0]] as const) {
     // Regular probes of a suspect also include the suspicion. They are subtracted below.
     const { world, other } = suspected({ finalPings, probeIntervalMs: 1000, eagerGossip: false });
@@ -81,7 +81,7 @@ Deno.test("final ping: a node that acknowledges pings, but never refutes, is dec
   equal(other.status, NodeStatus.dead);
 });
 
-Deno.test("final ping: after an ack, a dead message of another member does not end the suspicion", () => {
+Deno.test("final ping: once the suspect has answered, another member's dead message does not mark it as dead", () => {
   const { world, other } = suspected();
   world.runFor(TIMEOUT_MS - 900);
   world.silent.delete("other");
@@ -105,7 +105,7 @@ Deno.test("final ping: a node that can be reached again is not declared dead by 
   equal(other.status, NodeStatus.suspect);
 });
 
-Deno.test("final ping: the packet with the ack to a ping with a suspicion also has the refutation", () => {
+Deno.test("final ping: a suspect sends its refutation in the same packet as its ack", () => {
   const world = new World({ isAnswering: true });
   world.runFor(1000);
   world.transport.take();

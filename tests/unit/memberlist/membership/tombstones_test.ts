@@ -15,7 +15,7 @@ function afterEntry(state: NodeStatus, incarnation: number): World {
   return world;
 }
 
-Deno.test("a leave in a push/pull keeps an old alive message from adding the node, and the node can refute it", () => {
+Deno.test("if a push/pull lists an unknown node as left, the node can join only with a higher incarnation", () => {
   const world = afterEntry(NodeStatus.left, 3);
   equal(world.memberlist.node("other"), undefined, "it is not passed on, or it would circulate for ever");
   world.receive(alive({ incarnation: 3 }));
@@ -27,13 +27,13 @@ Deno.test("a leave in a push/pull keeps an old alive message from adding the nod
   deepEqual(world.delegate.take(), ["join other"]);
 });
 
-Deno.test("a member that starts after a death does not add the node for an old alive message", () => {
+Deno.test("if a push/pull lists an unknown node as dead, a stale alive message does not add it", () => {
   const world = afterEntry(NodeStatus.dead, 3);
   world.receive(alive({ incarnation: 3 }));
   deepEqual(world.delegate.take(), []);
 });
 
-Deno.test("a node that was only suspected, or could not refute its end, is added at once", () => {
+Deno.test("a node joins at once if a push/pull listed it only as suspect, or as left with a forged incarnation", () => {
   const forged = [2 ** 31, 0xffffffff].map((incarnation) => afterEntry(NodeStatus.left, incarnation));
   for (const world of [afterEntry(NodeStatus.suspect, 3), ...forged]) {
     world.receive(alive({ incarnation: 3 }));
@@ -41,7 +41,7 @@ Deno.test("a node that was only suspected, or could not refute its end, is added
   }
 });
 
-Deno.test("a node that was silent returns with its last incarnation, but not with an earlier one", () => {
+Deno.test("a node that was forgotten after it stopped answering can rejoin with its last incarnation, but not an earlier one", () => {
   for (const [incarnation, calls] of [[3, ["join other"]], [2, []]] as const) {
     const world = new World({ isAnswering: true, options: { refutableDeaths: false } });
     world.addNode("other", 2, 3);
@@ -56,7 +56,7 @@ Deno.test("a node that was silent returns with its last incarnation, but not wit
   }
 });
 
-Deno.test("Tombstones does not take the other side of a partition from a push/pull", () => {
+Deno.test("Tombstones records at most 32 dead nodes from push/pulls, because more suggest a network partition", () => {
   const tombstones = new Tombstones();
   const names = Array.from({ length: 500 }, (_, i) => `n${i}`);
   for (const name of names) tombstones.onListed(name, 1, false);

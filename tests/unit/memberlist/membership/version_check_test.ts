@@ -58,7 +58,7 @@ Deno.test("findIncompatibility() reports a push/pull if all its alive nodes are 
   equal(check(), undefined);
 });
 
-Deno.test("findIncompatibility() finds a compatible node at any place, also after the local node", () => {
+Deno.test("findIncompatibility() finds a compatible node anywhere in the list, even after the local node", () => {
   const nodes = ["me", "good", "new"].map((name) =>
     remote(name, name === "new" ? [1, 5, 2, 4, 9, 8] : [...SERF_VSN])
   );

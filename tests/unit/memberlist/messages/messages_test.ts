@@ -24,7 +24,7 @@ function plain(message: object): Record<string, unknown> {
   );
 }
 
-Deno.test("memberlist messages are decoded as they were encoded", () => {
+Deno.test("pings, indirect pings and alive messages are unchanged after encoding and decoding", () => {
   const source = { sourceAddr: bytes, sourcePort: u16, sourceNode: name };
   const ping = messages.createPing();
   fc.assert(
@@ -52,7 +52,7 @@ Deno.test("memberlist messages are decoded as they were encoded", () => {
   }));
 });
 
-Deno.test("acks, nacks, accusations and errs are decoded as they were encoded", () => {
+Deno.test("ack, nack, suspect, dead and err messages are unchanged after encoding and decoding", () => {
   const ack = messages.createAck();
   fc.assert(
     fc.property(u32, fc.option(bytes), fc.boolean(), fc.option(bytes), (seqNo, payload, hold, answer) => {
@@ -76,7 +76,7 @@ Deno.test("acks, nacks, accusations and errs are decoded as they were encoded", 
   }));
 });
 
-Deno.test("encodePing() omits only the empty fields of the source", () => {
+Deno.test("encodePing() omits empty source fields, but always writes Node and SeqNo", () => {
   const ping = { ...messages.createPing(), node: "", seqNo: 0 };
   equal(toHex(written((writer) => messages.encodePing(writer, ping))), "0082a44e6f6465a0a55365714e6f00");
   const encoded = written((writer) => messages.encodePing(writer, { ...ping, sourcePort: 1 }));
@@ -166,7 +166,7 @@ Deno.test("an alive message with 1 to 5 version bytes is rejected", () => {
   throws(() => messages.decodeAlive(vector, 0, vector.length, alive), WireError);
 });
 
-Deno.test("sharedVersions() returns zeros without version bytes, and versionBytes() reverses it", () => {
+Deno.test("sharedVersions() decodes version bytes, or returns zeros if there are none, and versionBytes() encodes them again", () => {
   const versions = messages.sharedVersions(fromHex("01050202050477"));
   deepEqual(versions, { pMin: 1, pMax: 5, pCur: 2, dMin: 2, dMax: 5, dCur: 4 });
   equal(toHex(messages.versionBytes(versions)), "010502020504");
@@ -202,7 +202,7 @@ Deno.test("memberlist messages: a number that is too large for its field is reje
   throws(() => messages.decodeCompressed(fromHex("81a4416c676fcd0100"), 0, 9), WireError);
 });
 
-Deno.test("decodeCompressed() rejects an unknown algorithm with the text of HashiCorp's agents", () => {
+Deno.test("decodeCompressed() rejects an unknown algorithm with the same error message as HashiCorp's agents", () => {
   const body = fromHex("82a4416c676f07a3427566a27878");
   throws(
     () => messages.decodeCompressed(body, 0, body.length),

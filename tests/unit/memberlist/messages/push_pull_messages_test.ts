@@ -28,7 +28,7 @@ function pushPull(
   return writer.raw(userState).copy();
 }
 
-Deno.test("PushPullMessage returns nodes, user state and join, also repeatedly", () => {
+Deno.test("PushPullMessage decodes the join flag, user state and nodes, and the nodes can be read more than once", () => {
   const message = new messages.PushPullMessage(
     pushPull([NODE, { ...NODE, name: "bravo", port: 0 }], fromHex("02c0")),
   );
@@ -117,7 +117,7 @@ Deno.test("a push/pull header with more than 1 048 576 nodes or 20 MiB of user s
   equal(messages.decodePushPullHeader(new MsgpackReader().reset(signed)).nodes, 200);
 });
 
-Deno.test("a user message on a stream is decoded as it was encoded", () => {
+Deno.test("a user message on a stream is unchanged after encoding and decoding", () => {
   const writer = new MsgpackWriter();
   messages.encodeUserHeader(writer, 3);
   writer.raw(fromHex("010203"));

@@ -38,7 +38,7 @@ Deno.test("Keyring keeps the primary key first, ignores duplicates, and copies k
   equal(keyring.has(key(2, 16)), false);
 });
 
-Deno.test("Keyring rejects the same operations as HashiCorp's agents, with the same texts, and stays unchanged", () => {
+Deno.test("Keyring rejects the same operations as HashiCorp's agents, with the same errors, and stays unchanged", () => {
   const keyring = new Keyring([key(1), key(2)]);
   throws(() => keyring.install(key(3, 20)), fails("key size must be 16, 24 or 32 bytes"));
   throws(() => keyring.install(NONE), fails("key size must be 16, 24 or 32 bytes"));
@@ -49,7 +49,7 @@ Deno.test("Keyring rejects the same operations as HashiCorp's agents, with the s
   throws(() => new Keyring([key(1, 31)]), KeyringError);
 });
 
-Deno.test("Keyring accepts keys of 24 bytes only with AES-192", () => {
+Deno.test("Keyring accepts 24-byte keys only if it is given an AES-192 implementation", () => {
   throws(() => new Keyring([key(1, 24)]), KeyringError);
   const keyring = new Keyring([key(1, 24)], aes192Gcm);
   equal(open(keyring, seal(keyring, "hello")), "hello");

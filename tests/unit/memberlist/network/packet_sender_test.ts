@@ -43,7 +43,7 @@ Deno.test("gossip is added to a direct message, without CRC (A.10)", () => {
   deepEqual(messagesOf(packet).map(({ type }) => type), [2, 8, 8]);
 });
 
-Deno.test("a direct message leaves room for 1400 - 5 - 2 - its length; each message needs 2 more bytes (A.10)", () => {
+Deno.test("gossip added to a direct message can fill the rest of the 1400 bytes, minus the CRC and compound headers (A.10)", () => {
   const world = quiet();
   const ackBytes = answer(world).length;
   const most = 1400 - 5 - ackBytes - 2 - 2;
@@ -55,7 +55,7 @@ Deno.test("a direct message leaves room for 1400 - 5 - 2 - its length; each mess
   equal(packet.length, 1397, "the first message's own length field is not counted, by anybody");
 });
 
-Deno.test("Serf's messages are in every second packet, even if membership messages could fill all packets", () => {
+Deno.test("Serf's messages get a place in every other packet, even if membership messages could fill them all", () => {
   const world = quiet();
   for (let i = 0; i < 200; i++) world.addNode(`node-${i}`, 10);
   const sizes = Array.from({ length: 6 }, () => {
@@ -65,7 +65,7 @@ Deno.test("Serf's messages are in every second packet, even if membership messag
   deepEqual(sizes.toSorted(), [0, 0, 0, 1, 1, 1]);
 });
 
-Deno.test("a packet that makes the buffer grow keeps its first messages", () => {
+Deno.test("no message is lost when the buffer grows while a packet is being built", () => {
   const world = quiet({ options: { packetBytesMax: 9_000 } });
   world.delegate.queue.push(user(2_000, 1), user(2_000, 2), user(2_000, 3), user(2_000, 4));
   const parts = messagesOf(answer(world)).slice(1).map((
@@ -136,7 +136,7 @@ Deno.test("small packets, such as an ack with a broadcast, are never compressed"
   deepEqual(world.transport.take().map(({ bytes }) => bytes[0]), [8, 9]);
 });
 
-Deno.test("with the option compression off, no packet is compressed", () => {
+Deno.test("with compression off, no packet is compressed", () => {
   const world = quiet();
   world.memberlist.sendUser(PEER, user(600));
   equal(world.transport.take()[0]!.bytes[0], MessageType.user);

@@ -60,7 +60,7 @@ const FRAMES: [string, Uint8Array, boolean][] = [
 ];
 
 for (const [name, frame, isEncrypted] of FRAMES) {
-  Deno.test(`StreamFrameReader finds the end of ${name}, however the bytes are divided into chunks`, () => {
+  Deno.test(`StreamFrameReader finds the end of a frame (${name}), however it is split into chunks`, () => {
     equal(scan(frame, isEncrypted), frame.length);
     equal(scan(concat(frame, fromHex("0080")), isEncrypted), frame.length);
     const dripping = reader(isEncrypted);
@@ -94,20 +94,20 @@ Deno.test("StreamFrameReader: 20 MiB of ciphertext is allowed, one byte more is 
   equal(isBroken("0affffffff", true), true);
 });
 
-Deno.test("StreamFrameReader ends at the first byte if encryption is missing or unexpected", () => {
+Deno.test("StreamFrameReader stops reading at the first byte if encryption is missing or unexpected", () => {
   equal(isBroken("0a"), true);
   equal(isBroken("06", true), true);
   equal(isBroken("00", true), true);
 });
 
-Deno.test("StreamFrameReader ends at an unknown type", () => {
+Deno.test("StreamFrameReader stops reading at an unknown message type", () => {
   for (let type = 0; type < 256; type++) {
     const known = [0, 2, 6, 8, 9, 13, 244].includes(type);
     equal(isBroken(type.toString(16).padStart(2, "0")), !known, `type ${type}`);
   }
 });
 
-Deno.test("StreamFrameReader accepts a label only from the dialer, and not an empty one", () => {
+Deno.test("StreamFrameReader rejects an empty label, and a label in a reply", () => {
   const labelled = concat(fromHex("f403666f6f"), PUSH_PULL);
   equal(new StreamFrameReader(false, false).scan(labelled, 1), 1);
   equal(isBroken("f400"), true);
@@ -115,7 +115,7 @@ Deno.test("StreamFrameReader accepts a label only from the dialer, and not an em
   equal(isBroken("f403666f6f"), false);
 });
 
-Deno.test("StreamFrameReader ends at malformed headers and exceeded limits without reading further", () => {
+Deno.test("StreamFrameReader stops reading at a header that is malformed or exceeds a limit", () => {
   equal(isBroken("06c1"), true);
   equal(isBroken("0600"), true);
   equal(isBroken("0683a44a6f696ec2a54e6f646573ce00100001ac5573657253746174654c656e00"), true); // 1,048,577 nodes

@@ -87,7 +87,7 @@ Deno.test("StreamFrames.decode() throws StreamUnwrapError where HashiCorp's agen
   refusesWith("Cannot decompress unknown algorithm 7", fromHex("0982a4416c676f07a3427566a27878"), frames());
 });
 
-Deno.test("StreamFrames.decode() rejects an empty message in its wrappers", () => {
+Deno.test("StreamFrames.decode() rejects an empty message that is compressed or encrypted", () => {
   const compressed = fromHex("0982a4416c676f00a3427566a3000302");
   throws(() => frames().decode(compressed, "request"), StreamUnwrapError);
   const encrypted = frames({ key: KEY });
@@ -139,7 +139,7 @@ function longState(length: number): Uint8Array {
   return message;
 }
 
-Deno.test("a compressed message of 20 KB on a stream: decompression ends at 20 MiB", () => {
+Deno.test("a 20 KB message on a stream is rejected if it decompresses to more than 20 MiB", () => {
   const compressed = (length: number) => {
     const writer = new MsgpackWriter();
     messages.compressMessage(writer, longState(length), false);
@@ -157,7 +157,7 @@ Deno.test("more than 8 MiB of compressed data on a stream are rejected before de
   refusesWith("more than 8388608 bytes of compressed data", writer.view(), frames());
 });
 
-Deno.test("a ping or user message on a stream has at most 64 KiB, in all wrappers", () => {
+Deno.test("a ping or user message on a stream is limited to 64 KiB, with or without compression", () => {
   const limit = 64 * 1024;
   for (const compression of [false, true]) {
     const both = frames({ compression });
@@ -192,7 +192,7 @@ Deno.test("StreamFrames: replies have no label, but authenticate the whole label
   }
 });
 
-Deno.test("StreamFrames authenticates 0a, the length and the label, in this order (A.7)", () => {
+Deno.test("StreamFrames authenticates the type byte, the length and the label, in that order (A.7)", () => {
   const length = PING.length + 29;
   const header = Uint8Array.of(0x0a, 0, 0, 0, length);
   const aad = concat(header, new TextEncoder().encode("foo"));

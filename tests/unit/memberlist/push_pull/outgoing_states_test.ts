@@ -49,7 +49,7 @@ function messageOf(bytes: Uint8Array, direction = "reply", keyring?: Keyring): P
 }
 
 for (const [count, metaBytes] of [[COUNT, 512], [11_000, 0]]) {
-  Deno.test(`push/pull: a ping is answered while a reply with ${count} members is encoded`, () => {
+  Deno.test(`push/pull: a ping is answered while a reply with ${count} members is being encoded`, () => {
     const world = slowWorld(count, metaBytes);
     const reply = ask(world);
     world.receive(ping({ seqNo: 7 }));
@@ -69,7 +69,7 @@ Deno.test("push/pull: a small table is sent immediately, even if the agent is ov
   equal(world.transport.exchanges.length, 1);
 });
 
-Deno.test("push/pull: a late reply has the state from before the request, even if another state is encoded meanwhile", () => {
+Deno.test("push/pull: a slowly encoded reply contains the state from before its request, even if another state is encoded meanwhile", () => {
   const world = slowWorld();
   const shared = new Uint8Array(1);
   world.delegate.encode = () => shared.fill(shared[0] + 1);
@@ -82,7 +82,7 @@ Deno.test("push/pull: a late reply has the state from before the request, even i
   ]);
 });
 
-Deno.test("push/pull: requests share a reply that is being encoded, and its slices count towards the time limit", () => {
+Deno.test("push/pull: requests share one reply if they arrive while it is being encoded, or right afterwards", () => {
   const world = slowWorld();
   let encodings = 0;
   world.delegate.encode = () => new Uint8Array(++encodings);
@@ -93,7 +93,7 @@ Deno.test("push/pull: requests share a reply that is being encoded, and its slic
   equal(encodings, 1);
 });
 
-Deno.test("push/pull: a late reply uses the primary key from the end of the encoding", () => {
+Deno.test("push/pull: if the primary key changes while a reply is being encoded, the reply uses the new key", () => {
   const [before, after] = [new Uint8Array(16).fill(1), new Uint8Array(16).fill(2)];
   const keyring = new Keyring([before, after]);
   const world = slowWorld(COUNT, 512, keyring);
@@ -115,7 +115,7 @@ Deno.test("push/pull: an exception does not block later replies", () => {
   equal(messageOf(reply.bytes).nodeCount, COUNT + 1);
 });
 
-Deno.test("push/pull: a large request is sent after its last slice, and repairs wait meanwhile", () => {
+Deno.test("push/pull: a large request is sent only once it is fully encoded, and repairs wait for it", () => {
   const world = slowWorld();
   let encodings = 0;
   world.delegate.encode = () => new Uint8Array(++encodings);
@@ -129,7 +129,7 @@ Deno.test("push/pull: a large request is sent after its last slice, and repairs 
   equal(encodings, 2);
 });
 
-Deno.test("push/pull: stop() ends all encodings", () => {
+Deno.test("push/pull: stop() cancels requests and replies that are still being encoded", () => {
   const world = slowWorld();
   const reply = ask(world);
   world.memberlist.join([FROM], () => {});

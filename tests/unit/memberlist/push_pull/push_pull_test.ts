@@ -152,7 +152,7 @@ Deno.test("onExchange(): port 0 in a node means the local bind port (B)", () => 
   equal(world.node("a").port, 7222);
 });
 
-Deno.test("PushPull: the timer exchanges states with a random alive node, first within one interval (C.13)", () => {
+Deno.test("PushPull: the agent exchanges state with a live node once per interval, starting within the first interval (C.13)", () => {
   const world = new World(QUIET);
   world.addNode("alive", 2);
   world.addNode("dead", 3);
@@ -175,7 +175,7 @@ Deno.test("PushPull: the timer exchanges states with a random alive node, first 
   equal(world.transport.exchanges.length, 2);
 });
 
-Deno.test("PushPull: among 200 forged nodes the timer selects the one that has answered a ping", () => {
+Deno.test("PushPull: the periodic exchange prefers a node that has answered a ping over 200 forged ones", () => {
   const world = new World(QUIET);
   for (let i = 1; i <= 200; i++) {
     world.receive(alive({ node: `forged${i}`, addr: Uint8Array.of(127, 0, 1, i) }));
@@ -186,7 +186,7 @@ Deno.test("PushPull: among 200 forged nodes the timer selects the one that has a
   equal(world.transport.exchanges[0]!.to, "127.0.0.2:7946");
 });
 
-Deno.test("PushPull: the timer starts no exchange while the previous one runs", () => {
+Deno.test("PushPull: no periodic exchange starts while the previous one is running", () => {
   const world = new World(QUIET);
   world.addNode("other", 2);
   world.runFor(120_000);
@@ -199,7 +199,7 @@ Deno.test("PushPull: the timer starts no exchange while the previous one runs", 
   equal(world.transport.exchanges.length, 2);
 });
 
-Deno.test("PushPull: an interval of 0 disables the timer, and a single node is no error", () => {
+Deno.test("PushPull: there is no periodic exchange if the interval is 0, or if the node is alone", () => {
   const off = new World({ options: { ...QUIET.options, pushPullIntervalMs: 0 } });
   off.addNode("other", 2);
   off.runFor(600_000);

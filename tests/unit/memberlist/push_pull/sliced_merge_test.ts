@@ -57,7 +57,7 @@ Deno.test("push/pull: a running merge does not override newer messages about a m
   equal(world.node(lastButOne).status, NodeStatus.left);
 });
 
-Deno.test("push/pull: the merges of two large states alternate, and a small state does not wait for them", () => {
+Deno.test("push/pull: two large states are merged in alternating slices, and a small state does not wait for them", () => {
   const world = slowWorld();
   world.exchange(FROM, pushPull(members(COUNT, "a")));
   world.exchange(FROM, pushPull(members(COUNT, "b")));
@@ -72,7 +72,7 @@ Deno.test("push/pull: the merges of two large states alternate, and a small stat
   equal(world.memberlist.nodeCount, 2 * COUNT + 2);
 });
 
-Deno.test("push/pull: a join succeeds after its reply was merged, which happens before the merge of inbound states ends", () => {
+Deno.test("push/pull: a join succeeds once its reply is merged, without waiting for the merge of an inbound state", () => {
   const world = slowWorld();
   world.exchange(FROM, pushPull(members(COUNT, "forged")));
   let known = 0;
@@ -98,7 +98,7 @@ Deno.test("push/pull: stop() ends a running merge", () => {
   equal(world.memberlist.nodeCount, nodeCount);
 });
 
-Deno.test("push/pull: if 64 MiB of states wait for their merge, requests are answered but not merged, with one log line", () => {
+Deno.test("push/pull: if the merge backlog would exceed 64 MiB, a request is answered and logged, but not merged", () => {
   const world = slowWorld();
   const state = pushPull(members(COUNT), false, new Uint8Array(19 * 1024 * 1024));
   for (let i = 0; i < 4; i++) ok(world.exchange(FROM, state) !== null);

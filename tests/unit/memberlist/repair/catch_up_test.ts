@@ -33,14 +33,14 @@ function answerLast(world: World, reply: Uint8Array): void {
   sink.onReply(reply);
 }
 
-Deno.test("catch-up: a member that nobody has answered tells others only about itself, except a node that has just started", () => {
+Deno.test("catch-up: a member that was cut off lists only itself in push/pulls, except in a reply to a newly started node", () => {
   const world = createWorld();
   deepEqual(namesIn(world.exchange(FROM, STRANGER)!), ["me"]);
   equal(namesIn(world.exchange(FROM, pushPull([{ name: "new" }], true))!).length >= 6, true);
   deepEqual(namesIn(world.transport.exchanges[0]!.request), ["me"]);
 });
 
-Deno.test("catch-up: a request over TCP shows that the cut has ended, as a packet does", () => {
+Deno.test("catch-up: a member that was cut off starts a push/pull when it receives a TCP request", () => {
   const world = new World({ options: { pushPullIntervalMs: 0, suspicionMult: 100, tcpPings: false } });
   for (let host = 1; host <= 5; host++) world.addNode(`n${host}`, host + 10);
   world.runFor(30_000);
@@ -50,7 +50,7 @@ Deno.test("catch-up: a request over TCP shows that the cut has ended, as a packe
   equal(world.transport.exchanges.length, 1);
 });
 
-Deno.test("catch-up: after a reply, this member suspects the nodes that the other one does not know; two replies end it", () => {
+Deno.test("catch-up: a member that was cut off suspects the nodes missing from a peer's reply, and withholds its node list until it has caught up", () => {
   const world = createWorld();
   const known = ["me", "n1", "n2", "n3", "n4"].map((name, i) => ({
     name,
@@ -72,7 +72,7 @@ Deno.test("catch-up: after a reply, this member suspects the nodes that the othe
   equal(namesIn(world.exchange(FROM, STRANGER)!).includes("n1"), true);
 });
 
-Deno.test("catch-up: after a short pause, a reply that lacks a new member does not make it suspect", () => {
+Deno.test("catch-up: a new member that is missing from a peer's reply is suspected after a long pause, but not after a short one", () => {
   // After a long pause, news of the "new" member can be old enough for it to have died and been forgotten.
   for (const [pauseMs, suspected] of [[5_000, ["old"]], [40_000, ["new", "old"]]] as const) {
     const world = new World({ options: { pushPullIntervalMs: 0 }, isAnswering: true, canPause: true });
@@ -88,7 +88,7 @@ Deno.test("catch-up: after a short pause, a reply that lacks a new member does n
   }
 });
 
-Deno.test("catch-up: while a push/pull is slow, further ones do not pile up behind it", () => {
+Deno.test("catch-up: push/pulls do not pile up behind a slow one", () => {
   const world = new World({
     options: { pushPullIntervalMs: 0, suspicionMult: 40 },
     isAnswering: true,

@@ -19,7 +19,7 @@ function createWorld(): { world: World; missed: string[] } {
 const leavesSent = (world: World) =>
   world.gossipAbout("other", 2_000).filter((message) => message.dead !== undefined);
 
-Deno.test("missed leave: if nobody answers at the address of the node, its leave is gossiped again, after Serf's message", () => {
+Deno.test("missed leave: if the node does not answer at its address, its leave is gossiped again, and Serf is notified", () => {
   const { world, missed } = createWorld();
   world.receive(suspect("other", 5, "n11"));
   const [first] = leavesSent(world);
@@ -27,7 +27,7 @@ Deno.test("missed leave: if nobody answers at the address of the node, its leave
   deepEqual(missed, ["other"]);
 });
 
-Deno.test("missed leave: a node that has returned is told its incarnation, and the leave is not repeated", () => {
+Deno.test("missed leave: if the node has returned, it is sent a suspicion to refute, and its leave is not repeated", () => {
   const { world, missed } = createWorld();
   world.transport.onSent = (packet) => world.answer(packet);
   world.receive(suspect("other", 5, "n11"));
@@ -37,7 +37,7 @@ Deno.test("missed leave: a node that has returned is told its incarnation, and t
   deepEqual(missed, []);
 });
 
-Deno.test("missed leave: older messages right after the leave, other incarnations and other leave messages cause nothing", () => {
+Deno.test("missed leave: the leave is not repeated for a suspicion right after it, a suspicion of another incarnation, or a duplicate leave", () => {
   const { world, missed } = createWorld();
   for (const message of [suspect("other", 4, "n11"), suspect("other", 6, "n11"), dead("other", 5, "other")]) {
     world.receive(message);
@@ -65,7 +65,7 @@ function createMember(): World {
   return world;
 }
 
-Deno.test("stranger: an unknown node that pings gets a push/pull, but only after it has answered under its name", () => {
+Deno.test("stranger: a ping from an unknown node triggers a push/pull, but only after that node has answered a ping by name", () => {
   const world = createMember();
   const [back] = pingedBy(world, "new");
   deepEqual([back!.node, world.transport.exchanges], ["new", []]);
@@ -73,14 +73,14 @@ Deno.test("stranger: an unknown node that pings gets a push/pull, but only after
   deepEqual(world.transport.exchanges.map(({ to }) => to), ["127.0.0.21:7946"]);
 });
 
-Deno.test("stranger: known nodes raise no request, nor does the ping to a stranger, so two strangers cannot ping each other for ever", () => {
+Deno.test("stranger: a known node is not pinged back, and two nodes that don't know each other do not exchange pings forever", () => {
   const world = createMember();
   const [back] = pingedBy(world, "new");
   deepEqual(pingedBy(world, back!.sourceNode), []);
   deepEqual(pingedBy(world, "n11"), []);
 });
 
-Deno.test("stranger: a node that gossip has brought in the meantime gets no push/pull", () => {
+Deno.test("stranger: the push/pull is skipped if gossip has introduced the node in the meantime", () => {
   const world = createMember();
   const [back] = pingedBy(world, "new");
   world.addNode("new", 21);

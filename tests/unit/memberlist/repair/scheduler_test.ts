@@ -50,7 +50,7 @@ function fixture(isManual = false) {
   return { ...engine, scheduler, slot, running, pings, exchanged, report, useUpBudget };
 }
 
-Deno.test("repair: a push/pull follows a ping only after an ack, and only while the request holds", () => {
+Deno.test("repair: a push/pull starts only if the ping was answered and the repair is still needed", () => {
   const f = fixture();
   let persists = true;
   for (const port of [1, 2, 3]) f.report("failed", port, { persists: () => persists });
@@ -61,7 +61,7 @@ Deno.test("repair: a push/pull follows a ping only after an ack, and only while 
   deepEqual(f.exchanged, [2]);
 });
 
-Deno.test("repair: a request that is open is not queued again, and a settled one is", () => {
+Deno.test("repair: a repeated request is ignored while the first is pending, and accepted once it has finished", () => {
   const f = fixture();
   for (let i = 0; i < 3; i++) f.report("missedLeave", 1);
   equal(f.pings.length, 1);
@@ -70,7 +70,7 @@ Deno.test("repair: a request that is open is not queued again, and a settled one
   deepEqual([f.pings.length, f.exchanged], [2, []]);
 });
 
-Deno.test("repair: all reasons together cause 4 push/pulls per second, after a burst of 30", () => {
+Deno.test("repair: all requests share a limit of 4 push/pulls per second, after a burst of 30", () => {
   const f = fixture();
   for (let ms = 0; ms < 10_000; ms += 10) {
     for (const reason of ["cutOff", "unrefuted", "failed", "stranger"] as const) f.report(reason, ms + 1);
@@ -80,7 +80,7 @@ Deno.test("repair: all reasons together cause 4 push/pulls per second, after a b
   ok(f.exchanged.length > 60 && f.exchanged.length <= 71, `${f.exchanged.length} push/pulls`);
 });
 
-Deno.test("repair: without budget, the most urgent request comes first, and a flood of another reason takes no room from it", () => {
+Deno.test("repair: when the budget is used up, the most urgent request goes first, and a flood of less urgent ones cannot displace it", () => {
   const f = fixture();
   f.useUpBudget();
   for (let port = 100; port < 200; port++) f.report("stranger", port);
@@ -92,7 +92,7 @@ Deno.test("repair: without budget, the most urgent request comes first, and a fl
   deepEqual([f.pings.length, f.clock.armedCount], [32, 0]);
 });
 
-Deno.test("repair: after the stop, no step begins and no timer is armed", () => {
+Deno.test("repair: after stop(), no push/pull starts and no timer is armed", () => {
   const f = fixture();
   f.report("failed", 2);
   f.useUpBudget();
@@ -105,7 +105,7 @@ Deno.test("repair: after the stop, no step begins and no timer is armed", () => 
   deepEqual(f.exchanged, []);
 });
 
-Deno.test("repair: one push/pull runs at a time, and the next waits for three times its duration", () => {
+Deno.test("repair: push/pulls run one at a time, and each is followed by a pause of three times its duration", () => {
   for (const tookMs of [10, 400]) {
     const f = fixture(true);
     for (const port of [1, 2]) f.report("cutOff", port);
@@ -132,7 +132,7 @@ Deno.test("repair: the next push/pull starts as soon as a slow one fails", () =>
   }
 });
 
-Deno.test("repair: a join occupies the slot, and a request that it settles causes no push/pull", () => {
+Deno.test("repair: a push/pull waits for a running join, and is skipped if the join made it unnecessary", () => {
   const f = fixture();
   const join = f.slot.occupy();
   join.onConnected();
@@ -147,7 +147,7 @@ Deno.test("repair: a join occupies the slot, and a request that it settles cause
   deepEqual(f.exchanged, [2]);
 });
 
-Deno.test("repair: a partner that is dead, hangs or refuses does not block the slot until the timeout", () => {
+Deno.test("repair: a peer that is down, hangs or refuses the connection delays the next push/pull by at most 2 s", () => {
   const partners = {
     "a dead host": [250, () => {}],
     "a stopped process": [2_000, ({ connect }) => connect()],
@@ -163,7 +163,7 @@ Deno.test("repair: a partner that is dead, hangs or refuses does not block the s
   }
 });
 
-Deno.test("repair: the time that a connection has waited for the end of a partition does not delay the next push/pull", () => {
+Deno.test("repair: time spent waiting to connect does not lengthen the pause before the next push/pull", () => {
   const f = fixture(true);
   f.report("cutOff", 1);
   f.clock.runFor(1_000);
@@ -175,7 +175,7 @@ Deno.test("repair: the time that a connection has waited for the end of a partit
   deepEqual(f.exchanged, [1, 2]);
 });
 
-Deno.test("repair: pings do not wait for the slot", () => {
+Deno.test("repair: pings do not wait for a running push/pull", () => {
   const f = fixture();
   f.slot.occupy().onConnected();
   f.report("unanswered", 1);
@@ -201,7 +201,7 @@ Deno.test("repair: in a large cluster, push/pulls with a suspect are spread over
   equal(f.exchanged.at(-1), 2, "catching up does not wait");
 });
 
-Deno.test("repair: more urgent requests that keep the slot occupied do not make a suspect miss its deadline", () => {
+Deno.test("repair: the push/pull with a suspect starts before its deadline, even behind a backlog of more urgent requests", () => {
   const f = fixture(true);
   for (let port = 10; port < 20; port++) f.report("cutOff", port);
   f.report("unrefuted", 1, { deadlineMs: () => 5_000 });

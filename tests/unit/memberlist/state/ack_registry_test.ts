@@ -12,7 +12,7 @@ class Recorder implements AckSink {
   }
 }
 
-Deno.test("AckRegistry counts sequence numbers from a given number, and continues with 0 after 2^32 - 1", () => {
+Deno.test("AckRegistry counts up from the given sequence number, and wraps to 0 after 2^32 - 1", () => {
   const acks = new AckRegistry(2 ** 32 - 2);
   deepEqual([acks.register(new Recorder()), acks.register(new Recorder())], [2 ** 32 - 1, 0]);
 });

@@ -21,7 +21,7 @@ Deno.test("Awareness.scaleMs() multiplies by score + 1", () => {
   equal(awareness.scaleMs(1000), 8000);
 });
 
-Deno.test("Awareness with a multiplier of 1 is always 0; below 1 is an assertion error", () => {
+Deno.test("Awareness keeps the score at 0 if maxMultiplier is 1, and throws if maxMultiplier is 0", () => {
   const awareness = new Awareness(1);
   awareness.apply(5);
   equal(awareness.score, 0);

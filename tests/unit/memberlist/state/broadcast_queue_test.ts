@@ -63,7 +63,7 @@ Deno.test("BroadcastQueue: earlier messages go into earlier packets; within a pa
   deepEqual(take(queue, 8), ["5", "444"]);
 });
 
-Deno.test("BroadcastQueue: messages with fewer transmissions are sent first, and of those the oldest", () => {
+Deno.test("BroadcastQueue sends the least transmitted messages first, and the oldest first in a tie", () => {
   const { queue } = queueOf(4, 4);
   queue.queue(bytes("old"));
   take(queue, 5);
@@ -73,7 +73,7 @@ Deno.test("BroadcastQueue: messages with fewer transmissions are sent first, and
   deepEqual(take(queue, 8), ["bb", "aa"]);
 });
 
-Deno.test("BroadcastQueue, newest first: the next packet has the refutation, even if thousands of messages are queued", () => {
+Deno.test("BroadcastQueue in newest-first mode puts a refutation in the next packet, even if thousands of messages are queued", () => {
   const { queue } = queueOf(4, 4, "newest");
   for (let i = 0; i < 5_000; i++) queue.queue(bytes(`${i}`), `${i}`);
   queue.queue(bytes("refutation"), "self");
@@ -88,7 +88,7 @@ Deno.test("BroadcastQueue.fill() continues with shorter messages if a long one d
   deepEqual(take(queue, 20), ["dd", "cccccccc"]);
 });
 
-Deno.test("BroadcastQueue.fill() ends after 32 messages that do not fit", () => {
+Deno.test("BroadcastQueue.fill() gives up after 32 messages that do not fit", () => {
   const { queue } = queueOf(4, 4);
   for (let i = 0; i < 5_000; i++) queue.queue(bytes("x".repeat(50)));
   let asked = 0;
@@ -125,7 +125,7 @@ Deno.test("BroadcastQueue: messages without a key never replace each other", () 
   equal(queue.size, 3);
 });
 
-Deno.test("BroadcastQueue calls onFinished once, at the transmit limit; this function can use the queue", () => {
+Deno.test("BroadcastQueue calls onFinished once at the transmit limit, and the callback can safely use the queue", () => {
   const { queue } = queueOf(10, 1);
   let finished = 0;
   queue.queue(bytes("x"), "k", () => {
@@ -149,7 +149,7 @@ Deno.test("BroadcastQueue.queue() copies the message and calls onQueued", () => 
   deepEqual(take(queue, 100), ["abc"]);
 });
 
-Deno.test("BroadcastQueue.prune() drops the messages with the most transmissions first, and of those the oldest", () => {
+Deno.test("BroadcastQueue.prune() drops the messages with the most transmissions first, and the oldest first in a tie", () => {
   const { queue } = queueOf(4, 4);
   const dropped: string[] = [];
   const add = (text: string, key?: string) => queue.queue(bytes(text), key, () => dropped.push(text));

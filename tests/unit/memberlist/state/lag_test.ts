@@ -34,7 +34,7 @@ Deno.test("Lag: repeated delays cause slack, even if most timers are punctual", 
   ok(lag.slackMs > 500 && lag.slackMs < 1_200, `${lag.slackMs}`);
 });
 
-Deno.test("Lag: the slack is bounded, and ends within 16 s", () => {
+Deno.test("Lag: the slack is bounded, and returns to 0 within 16 s after the delays stop", () => {
   const { lag, fire } = fixture();
   for (let i = 0; i < 50; i++) fire(1_500);
   ok(lag.slackMs > 1_000 && lag.slackMs <= 4_000, `${lag.slackMs}`);
