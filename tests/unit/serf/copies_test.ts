@@ -12,7 +12,7 @@ const COPY = fc.record({
   weight: fc.constantFrom(1, 100, 255),
 }, { noNullPrototype: true });
 
-Deno.test("copies come back whole or not at all, and never change the tags", () => {
+Deno.test("service copies are encoded in the metadata completely or not at all, and never change the tags", () => {
   fc.assert(
     fc.property(
       fc.uniqueArray(COPY, {
@@ -31,12 +31,12 @@ Deno.test("copies come back whole or not at all, and never change the tags", () 
   );
 });
 
-Deno.test("a passing copy needs three bytes", () => {
+Deno.test("a passing service copy takes three bytes of metadata", () => {
   const copies = [{ service: "web", value: "80", state: "passing", weight: 100 }] as const;
   equal(encodeMeta(tagsOf(copies), 5, copies).length - encodeMeta(tagsOf(copies), 5).length, 3);
 });
 
-Deno.test("any bytes after the extension level give copies or none", () => {
+Deno.test("random bytes after the extension level never decode to an invalid service copy", () => {
   const start = encodeMeta(new Map([["web", "80"]]), 5).subarray(0, -1);
   fc.assert(fc.property(fc.uint8Array({ maxLength: 12 }), (rest) => {
     const copies = readCopies(Uint8Array.of(...start, 0x93, ...rest)) ?? [];
@@ -44,7 +44,7 @@ Deno.test("any bytes after the extension level give copies or none", () => {
   }));
 });
 
-Deno.test("failed runs and copies at work follow the copies, and lose their names first if room is short", () => {
+Deno.test("as the metadata fills up, the names of failed runs are dropped first, then the deployment status, then the service copies", () => {
   const copies = [{ service: "web", value: "80", state: "drained", weight: 100, isAtWork: true }] as const;
   const newsWith = (padding: number) =>
     readNews(encodeMeta(new Map([["x", "x".repeat(padding)]]), 5, copies, ["deploy", "config"]));
@@ -58,7 +58,7 @@ Deno.test("failed runs and copies at work follow the copies, and lose their name
   ]);
 });
 
-Deno.test("any bytes after the copies leave them whole", () => {
+Deno.test("service copies are still decoded if random bytes follow them", () => {
   const copies = [{ service: "web", value: "80", state: "failing", weight: 100 }] as const;
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), fc.constantFrom(0x92, 0xdc, 0xdd), (rest, header) => {
@@ -68,7 +68,7 @@ Deno.test("any bytes after the copies leave them whole", () => {
   );
 });
 
-Deno.test("D.9: a copy refers to a tag where it can, and the deployment status follows only if there is one", () => {
+Deno.test("D.9: a service copy is encoded as a reference to a tag where possible, and an empty deployment status is omitted", () => {
   const tags = new Map([["web", "80"]]);
   const copies = [
     { service: "web", value: "80", state: "passing", weight: 100 },
@@ -88,7 +88,7 @@ Deno.test("D.9: a copy refers to a tag where it can, and the deployment status f
   }
 });
 
-Deno.test("copies come back from a member with more than 128 tags", () => {
+Deno.test("service copies are decoded correctly for a member with more than 128 tags", () => {
   const keys = Array.from({ length: 130 }, (_, i) => i < 128 ? String.fromCharCode(i) : `\x7f${i}`);
   const copies = keys.slice(127).map((
     service,
@@ -96,14 +96,14 @@ Deno.test("copies come back from a member with more than 128 tags", () => {
   deepEqual(readCopies(encodeMeta(new Map(keys.map((key) => [key, ""])), 5, copies)), copies);
 });
 
-Deno.test("copies may fill the metadata to its last byte", () => {
+Deno.test("service copies are kept if the metadata is exactly 512 bytes long, and omitted if it would be longer", () => {
   const copies = [{ service: "a", value: "1", state: "failing", weight: 100 }] as const;
   const metaWith = (padding: number) => encodeMeta(new Map([["x", "x".repeat(padding)]]), 5, copies);
   deepEqual([metaWith(498).length, readCopies(metaWith(498))], [512, copies]);
   deepEqual([metaWith(499).length, readCopies(metaWith(499))], [507, undefined]);
 });
 
-Deno.test("a peer's duplicate copies and failed runs count once, a new state is unknown, and a weight above 255 is malformed", () => {
+Deno.test("readNews() drops duplicate copies and failed runs, reads an unrecognized state as unknown, and rejects a weight above 255", () => {
   const read = (hex: string) => readNews(fromHex(`ff81a161a131${hex}`));
   const copy = { service: "a", value: "1", state: "passing", weight: 100 };
   deepEqual(read("02" + "9600c00000c001" + "92a178a178"), { copies: [copy], failedRuns: ["x"] });

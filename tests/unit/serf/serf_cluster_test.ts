@@ -56,7 +56,7 @@ Deno.test("Serf: an encrypted cluster forms, and its statistics show the encrypt
   equal(cluster.node(1).life.serf.stats()["encrypted"], "true");
 });
 
-Deno.test("Serf: a join without an answer leaves the node alone, sends no join intent, and reports the reason", () => {
+Deno.test("Serf: an unanswered join reports the failure, and sends no join intent", () => {
   const cluster = serfCluster(2);
   cluster.node(0).start();
   const result = cluster.join(cluster.node(0), cluster.node(1));
@@ -106,7 +106,7 @@ Deno.test("D.13: a leave that cannot be announced in time continues with a warni
   equal(untilAllSee(cluster, "n0", "left", 5000), true);
 });
 
-Deno.test("interfaces 6.5: calls in the wrong state fail with HashiCorp's texts, and change nothing", () => {
+Deno.test("interfaces 6.4: during or after a leave, invalid join() and leave() calls fail with HashiCorp's error messages", () => {
   const cluster = formedCluster(2);
   const { serf } = cluster.node(0).life;
   cluster.leave(cluster.node(0));
@@ -149,7 +149,7 @@ Deno.test("D.2: all nodes list a node that left and joined again as alive, and i
   equal(untilAllSee(cluster, "n2", "failed", 30_000), true);
 });
 
-Deno.test("D.3: force-leave makes a failed member left on all nodes, and waits until the intent was sent", () => {
+Deno.test("D.3: force-leave marks a failed member as left on all nodes, and waits until the intent was sent", () => {
   const cluster = formedCluster(3);
   cluster.node(2).crash();
   untilAllSee(cluster, "n2", "failed", 15_000);
@@ -248,7 +248,7 @@ Deno.test("D.3: force-leave of the local node changes nothing", () => {
   for (const { life } of cluster.nodes) equal(life.view["n0"], "alive");
 });
 
-Deno.test("interfaces 10: force-leave with prune of a live member is refused, and the error says what to do", () => {
+Deno.test("interfaces 1.11: pruning a live member is refused, and the error says what to do", () => {
   const cluster = formedCluster(2);
   let outcome: string | undefined;
   cluster.node(0).life.serf.forceLeave("n1", true, (error) => outcome = error?.message ?? "sent");
@@ -258,7 +258,7 @@ Deno.test("interfaces 10: force-leave with prune of a live member is refused, an
   for (const { life } of cluster.nodes) deepEqual(life.view, { n0: "alive", n1: "alive" });
 });
 
-Deno.test("interfaces 10: force-leave with prune of a live member is refused, even if the agent pauses during the ping", () => {
+Deno.test("interfaces 1.11: pruning a live member is refused, even if the agent pauses during the ping", () => {
   const cluster = formedCluster(3);
   const node = cluster.node(0);
   let outcome: string | undefined;
@@ -270,7 +270,7 @@ Deno.test("interfaces 10: force-leave with prune of a live member is refused, ev
   equal(cluster.node(2).countEvents("member-reap"), 0);
 });
 
-Deno.test("interfaces 10: force-leave with prune of a host that has just crashed erases it after an unanswered ping", () => {
+Deno.test("interfaces 1.11: pruning a member that has just crashed erases it after an unanswered ping", () => {
   const cluster = formedCluster(5);
   cluster.node(1).crash();
   let outcome: string | undefined;
@@ -288,7 +288,7 @@ Deno.test("interfaces 10: force-leave with prune of a host that has just crashed
   equal(cluster.countEvents("member-join") + cluster.countEvents("member-failed"), 0);
 });
 
-Deno.test("interfaces 10: force-leave with prune ends with an error when the agent is shut down during the ping", () => {
+Deno.test("interfaces 1.11: pruning fails with an error if the agent shuts down during the ping", () => {
   const cluster = formedCluster(2);
   const outcomes: (string | undefined)[] = [];
   cluster.node(1).crash();
@@ -379,7 +379,7 @@ Deno.test("D.9: a node with Serf protocol 2 only sends its role, and decodes the
   equal(cluster.node(1).life.serf.member("n0")!.versions.dCur, 2);
 });
 
-Deno.test("D.11: after a partition that is longer than memberlist keeps dead nodes, the reconnector joins both sides", () => {
+Deno.test("D.11: both sides of a network partition reconnect, even after memberlist has forgotten the dead nodes", () => {
   const cluster = formedCluster(4);
   cluster.partition([[0, 1], [2, 3]]);
   cluster.runFor(10 * MINUTE);
@@ -397,7 +397,7 @@ Deno.test("D.11: after a partition that is longer than memberlist keeps dead nod
   );
 });
 
-Deno.test("D.11: failed members are erased after a day, with their coordinates, and no timer fires before", () => {
+Deno.test("D.11: a failed member and its coordinate are erased after a day", () => {
   const cluster = formedCluster(2);
   cluster.runFor(5000);
   cluster.node(1).crash();

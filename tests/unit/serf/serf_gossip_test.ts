@@ -112,7 +112,7 @@ Deno.test("D.5: all nodes send their ack of a query directly to the node that se
   deepEqual(figures(cluster, "query_time"), ["10", "10", "10", "10"]);
 });
 
-Deno.test("a live node refutes an old leave intent about it: leave at 50, join at 51", () => {
+Deno.test("a live node refutes a stale leave intent, so that its later crash is reported as a failure", () => {
   const cluster = formedCluster(3);
   inject(cluster, 0, encoded((writer) => encodeLeave(writer, { lTime: 50n, node: "n2", prune: false })));
   equal(cluster.node(0).life.view["n2"], "leaving");
@@ -134,7 +134,7 @@ Deno.test("D.3: an intent about an unknown node is gossiped once", () => {
   deepEqual(figures(cluster, "intent_queue"), ["0", "0", "0"]);
 });
 
-Deno.test("Serf: no user message with random bytes changes the cluster", () => {
+Deno.test("Serf: user messages with random bytes do not change any member list", () => {
   const cluster = formedCluster(3);
   const random = new SeededRandom(7);
   for (let i = 0; i < 500; i++) {

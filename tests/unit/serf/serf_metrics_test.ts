@@ -34,7 +34,7 @@ function record() {
   return { names, samples, sink };
 }
 
-Deno.test("MemberEventSource counts member events, but no force-leaves", () => {
+Deno.test("MemberEventSource counts member events, except for force-leaves", () => {
   const { names, sink } = record();
   const events = new MemberEventSource(new MemberLog(new SimClock(), SILENT), () => {}, sink);
   const member = { name: "x", address: Address.fromHost("127.0.0.1", 1) } as MemberRecord;

@@ -50,7 +50,7 @@ Deno.test("resolveSerfOptions() accepts 0 only for options that can be 0", () =>
   throws(() => resolveSerfOptions({ memberlist, reconnectTimeoutMs: NaN }), { option: "reconnectTimeoutMs" });
 });
 
-Deno.test("resolveSerfOptions() has HashiCorp's error texts", () => {
+Deno.test("resolveSerfOptions() rejects oversized tags and unsupported protocol versions with HashiCorp's error messages", () => {
   throws(() => resolveSerfOptions({ memberlist, tags: new Map([["k", "x".repeat(506)]]) }), {
     name: "OptionError",
     option: "tags",

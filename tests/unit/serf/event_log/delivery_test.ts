@@ -36,11 +36,11 @@ function deliverLogs(count: number): { logs: number[]; looks: number } {
   return { logs, looks };
 }
 
-Deno.test("Delivery: the events of several logs are delivered by Lamport time", () => {
+Deno.test("Delivery: events from several logs are delivered in order of Lamport time", () => {
   deepEqual(deliverLogs(5).logs, [1, 2, 3, 4, 5]);
 });
 
-Deno.test("Delivery: the work for one event does not grow with a flood of logs", () => {
+Deno.test("Delivery: the work per event stays bounded, even with thousands of logs", () => {
   const { logs, looks } = deliverLogs(4_000);
   equal(new Set(logs).size, 4_000);
   ok(looks < 4_000 * 300, `${looks}`);

@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { NAMES_MAX, NewestEvents } from "../../../../lib/serf/event_log/newest_events.ts";
 import { NUMBER_MAX } from "../../../../lib/serf/events/event_messages.ts";
 
-Deno.test("the newest event has the highest stamp, then log, then number", () => {
+Deno.test("the newest event is chosen by stamp, then by log ID, then by event number", () => {
   const newest = new NewestEvents();
   const events = [[5, 2, 2], [4, 9, 9], [5, 1, 9], [5, 2, 1], [5, 2, 3], [5, 3, 1], [6, 1, 1]] as const;
   deepEqual(
@@ -11,7 +11,7 @@ Deno.test("the newest event has the highest stamp, then log, then number", () =>
   );
 });
 
-Deno.test("a stamp follows the last one of its name, or else the wall clock", () => {
+Deno.test("a new stamp is the wall-clock time, or one more than the event name's last stamp if that is higher", () => {
   const newest = new NewestEvents();
   newest.onHeard("deploy", 900);
   deepEqual([
@@ -21,7 +21,7 @@ Deno.test("a stamp follows the last one of its name, or else the wall clock", ()
   ], [901, 1_000, 100]);
 });
 
-Deno.test("the next event wins against any forged stamp", () => {
+Deno.test("a new event counts as the newest, even after an event with a huge forged stamp", () => {
   for (const forged of [2 ** 46, 2 ** 47, NUMBER_MAX]) {
     const newest = new NewestEvents();
     newest.onHeard("deploy", forged);
@@ -33,7 +33,7 @@ Deno.test("the next event wins against any forged stamp", () => {
   }
 });
 
-Deno.test("the table of names is bounded in entries and in bytes", () => {
+Deno.test("the table of event names limits both the number of entries and the length of their keys", () => {
   const newest = new NewestEvents();
   for (let i = 0; i < NAMES_MAX + 9; i++) {
     newest.onDelivered(`${i}`.padEnd(200), { stamp: 1, log: 1, number: 1 });

@@ -27,7 +27,7 @@ Deno.test("a log delivers each event once and in order, whatever the order of ar
   }));
 });
 
-Deno.test("a log delivers the lowest waiting event next, also after late events and drops", () => {
+Deno.test("a log always delivers the lowest-numbered waiting event next, even after late arrivals and drops", () => {
   const steps = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.constantFrom("take", "drop")), {
     maxLength: 120,
     size: "max",
@@ -59,7 +59,7 @@ Deno.test("a restored log lacks exactly the events that were not delivered", () 
   }));
 });
 
-Deno.test("a log has at most 64 gaps, and reported ones do not block it", () => {
+Deno.test("a log with 64 gaps refuses an event that would open another, until the gaps have been reported", () => {
   const log = createLog();
   for (let i = 1; i <= 64; i++) ok(add(log, 2 * i));
   equal(add(log, 130), false);
@@ -68,7 +68,7 @@ Deno.test("a log has at most 64 gaps, and reported ones do not block it", () => 
   equal(log.gaps.length, 64);
 });
 
-Deno.test("an event is before a moment only if both clocks say so, also after it was dropped", () => {
+Deno.test("lastBefore() returns an event only if neither its wall-clock time nor its Lamport time is later, even for a dropped event", () => {
   const log = createLog();
   for (let number = 1; number <= 9; number++) add(log, number);
   deepEqual([log.lastBefore({ atMs: 4, lTime: 7n }), log.lastBefore({ atMs: 7, lTime: 5n })], [4, 5]);

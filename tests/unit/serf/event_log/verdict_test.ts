@@ -30,7 +30,7 @@ for (
     [{ atMs: 9_000, lTime: 6n }, "ageUnknown"],
   ] as const
 ) {
-  Deno.test(`a numbered event with ${Deno.inspect(change)} is ${reason}`, () => {
+  Deno.test(`a numbered event with ${Deno.inspect(change)} gets the verdict ${reason}`, () => {
     equal(judge({ ...NUMBERED, ...change }, { ...FLOOR, isSet }), reason);
   });
 }
@@ -47,7 +47,7 @@ for (
     [{ lTime: 2n ** 64n - 1n }, "beforeFloor"],
   ] as const
 ) {
-  Deno.test(`an event without a number with ${Deno.inspect(change)} is ${reason}`, () => {
+  Deno.test(`an unnumbered event with ${Deno.inspect(change)} gets the verdict ${reason}`, () => {
     equal(judge({ ...COPY, ...change }, { ...FLOOR, isSet }), reason);
   });
 }

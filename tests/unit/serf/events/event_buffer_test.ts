@@ -56,7 +56,7 @@ Deno.test("D.1: an event whose Lamport time the clock refuses changes nothing", 
   equal(events.slots.every((slot) => slot === undefined), true);
 });
 
-Deno.test("D.4: a slot is reused for a later time, and has the events for push/pull", () => {
+Deno.test("D.4: a buffer slot is reused for a later Lamport time, and keeps that time's events for push/pulls", () => {
   const { events } = fixture(4);
   events.record(1n, "old", null);
   events.record(5n, "a", ascii("p"));
@@ -84,7 +84,7 @@ Deno.test("EventBuffer.copy() returns new bytes, and null for null", () => {
   equal(events.copy(null), null);
 });
 
-Deno.test("EventBuffer has an upper bound of events per Lamport time", () => {
+Deno.test("EventBuffer records at most 4096 events per Lamport time", () => {
   const { events } = fixture();
   let recorded = 0;
   for (let i = 0; i < 5000; i++) if (events.record(1n, `e${i}`, null) === "new") recorded++;
@@ -97,7 +97,7 @@ Deno.test("EventBuffer has an upper bound of events per Lamport time", () => {
 const bufferedBytes = (events: EventBuffer) =>
   events.slots.flatMap((slot) => slot?.entries ?? []).reduce((sum, { payload }) => sum + payload!.length, 0);
 
-Deno.test("EventBuffer: a new event is recorded however many bytes came before; the buffer stays below 2 MiB", () => {
+Deno.test("EventBuffer always makes room for an event with a new Lamport time, and stays below 2 MiB", () => {
   const { events } = fixture();
   for (let i = 0; i < 1000; i++) {
     equal(events.record(BigInt(i), "long", new Uint8Array(9_000)), "new");
@@ -108,7 +108,7 @@ Deno.test("EventBuffer: a new event is recorded however many bytes came before; 
   equal(events.record(999n, "long", new Uint8Array(9_000)), "duplicate");
 });
 
-Deno.test("EventBuffer: a flood with one Lamport time drops only the events of this time, and none is new twice", () => {
+Deno.test("EventBuffer: a flood at one Lamport time does not affect other times, and no event is accepted twice", () => {
   const { events } = fixture();
   events.record(99n, "before", new Uint8Array(4_000));
   const flood = () => {

@@ -5,7 +5,7 @@ import { encoded } from "../../../support/fakes/serf_parts.ts";
 const EVENT = { lTime: 7n, name: "deploy", payload: null, coalesce: true };
 const decode = (bytes: Uint8Array) => decodeUserEvent(bytes, 1, bytes.length);
 
-Deno.test("D.4: the number of an event takes 23 bytes with a stamp, and 17 without", () => {
+Deno.test("D.4: an event's ID adds 23 bytes with a stamp, and 17 without", () => {
   const plain = encoded((writer) => encodeUserEvent(writer, EVENT));
   for (const [coalesce, stamp, extra] of [[true, NUMBER_MAX, 23], [false, 0, 17]] as const) {
     const event = { ...EVENT, coalesce, id: { log: Number.MAX_SAFE_INTEGER, number: NUMBER_MAX, stamp } };
@@ -14,7 +14,7 @@ Deno.test("D.4: the number of an event takes 23 bytes with a stamp, and 17 witho
   }
 });
 
-Deno.test("D.4: an event whose ID has another form counts as one without a number", () => {
+Deno.test("D.4: an event with a malformed ID is treated as unnumbered", () => {
   for (
     const id of [
       new Uint8Array(5),

@@ -138,7 +138,7 @@ const WINDOWS: Readonly<Record<string, readonly (readonly [events: string, deliv
 };
 
 for (const [situation, windows] of Object.entries(WINDOWS)) {
-  Deno.test(`member events within one second: ${situation}`, () => {
+  Deno.test(`member events are coalesced to their net effect when ${situation}`, () => {
     const f = fixture();
     const seen: string[] = [];
     for (const [events] of windows) {
@@ -152,21 +152,30 @@ for (const [situation, windows] of Object.entries(WINDOWS)) {
 
 /** As {@linkcode WINDOWS}. `ended` is the failure of a member with an ended process. Each event has its time. */
 const ENDED_WINDOWS: Readonly<Record<string, readonly [events: string, delivered: string]>> = {
-  "it is delivered after 50 ms": ["0 join, 5000 ended", "1000 join, 5050 failed"],
-  "its join still waits": ["0 join, 500 ended", "550 failed"],
-  "it has returned from a failure that was delivered": ["0 failed, 1500 join, 2000 ended", "1000 failed"],
-  "it returns within the quiet second": [
+  "is delivered after 50 ms": ["0 join, 5000 ended", "1000 join, 5050 failed"],
+  "replaces a join that has not been delivered yet": ["0 join, 500 ended", "550 failed"],
+  "is not delivered if the member's last delivered event was a failure": [
+    "0 failed, 1500 join, 2000 ended",
+    "1000 failed",
+  ],
+  "is followed by a join if the member returns after 600 ms": [
     "0 join, 5000 ended, 5600 join",
     "1000 join, 5050 failed, 6600 join",
   ],
-  "it returns at once": ["0 join, 5000 ended, 5020 join", "1000 join"],
-  "it is declared left": ["0 join, 5000 ended, 5300 leave", "1000 join, 5050 failed, 6300 leave"],
-  "it is pruned": ["0 join, 5000 ended, 5300 leave, 5300 reap", "1000 join, 5050 failed, 6300 reap"],
-  "it was already suspected and reported": ["0 failed, 500 ended", "550 failed"],
+  "is not delivered if the member returns after 20 ms": ["0 join, 5000 ended, 5020 join", "1000 join"],
+  "is followed by a leave if the member is marked as left": [
+    "0 join, 5000 ended, 5300 leave",
+    "1000 join, 5050 failed, 6300 leave",
+  ],
+  "is followed by a reap if the member is pruned": [
+    "0 join, 5000 ended, 5300 leave, 5300 reap",
+    "1000 join, 5050 failed, 6300 reap",
+  ],
+  "speeds up the delivery of a failure that is already waiting": ["0 failed, 500 ended", "550 failed"],
 };
 
 for (const [situation, [events, delivered]] of Object.entries(ENDED_WINDOWS)) {
-  Deno.test(`the process of a member has ended: ${situation}`, () => {
+  Deno.test(`a verified crash ${situation}`, () => {
     const f = fixture();
     for (const event of events.split(", ")) {
       const [at, kind] = event.split(" ");
@@ -179,7 +188,7 @@ for (const [situation, [events, delivered]] of Object.entries(ENDED_WINDOWS)) {
   });
 }
 
-Deno.test("the failure of a member with an ended process does not end the wait of other events", () => {
+Deno.test("verified crashes are delivered early, while other member events keep waiting", () => {
   const f = fixture();
   f.emit("member-join", "a", "b", "c", "d");
   f.clock.run(2000);
@@ -194,7 +203,7 @@ Deno.test("the failure of a member with an ended process does not end the wait o
   deepEqual(f.out.slice(1), ["2080 member-failed c,d", "3500 member-update b"]);
 });
 
-Deno.test("member events within one second: a member fails and returns with a new tag, or at a new address", () => {
+Deno.test("a member that fails and returns within one second with a new tag or address causes only an update event", () => {
   for (const changed of [makeMember("a", 2, { role: "db" }), makeMember("a", 2, { role: "web" }, 2)]) {
     const f = fixture();
     const before = makeMember("a", 1, { role: "web" });
@@ -221,7 +230,7 @@ Deno.test("D.13: an update is delivered once, and not again with later events of
 });
 
 for (const [status, type] of [["left", "leave"], ["leaving", "leave"], ["failed", "failed"]]) {
-  Deno.test(`D.13: a member that is reaped as ${status} gets member-${type} first, each time that it had joined`, () => {
+  Deno.test(`D.13: a member that is reaped as ${status} causes member-${type} before member-reap, even after rejoining`, () => {
     const f = fixture();
     for (let round = 0; round < 2; round++) {
       f.emit("member-join", "a");
@@ -261,7 +270,7 @@ Deno.test("MemberCoalescer.deliverNow() delivers the collected events, and disar
   equal(f.out.length, 1);
 });
 
-Deno.test("the process of a member has ended, and the member returns at once at another address: both are delivered", () => {
+Deno.test("if a member crashes and returns at once at another address, both the failure and the join are delivered", () => {
   const f = fixture();
   f.emit("member-join", "a");
   f.clock.run(5_000);

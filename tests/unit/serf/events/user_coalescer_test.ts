@@ -63,7 +63,7 @@ Deno.test("UserCoalescer delivers after at most three seconds, and then starts a
   deepEqual(f.heard, ["tick@29:0", "tick@34:0"]);
 });
 
-Deno.test("UserCoalescer has an upper bound of events", () => {
+Deno.test("UserCoalescer delivers early once 4096 events are waiting", () => {
   const f = fixture();
   for (let i = 0; i < 4096; i++) f.tell(`e${i}`, i);
   deepEqual(f.heard.length, 4096);
@@ -82,7 +82,7 @@ Deno.test("UserCoalescer treats Lamport time 0 as newer than 2^64-1, because Lam
   deepEqual(f.heard, ["deploy@0:0"]);
 });
 
-Deno.test("UserCoalescer delivers numbered events in the order of sending, also if one has replaced another", () => {
+Deno.test("UserCoalescer delivers numbered events in the order they were sent, even if one has replaced another", () => {
   const f = fixture();
   ["deploy", "backup", "deploy"].forEach((name, index) => {
     const id = { log: 7, number: index + 1, stamp: index + 1 };
@@ -99,7 +99,7 @@ Deno.test("UserCoalescer delivers numbered events in the order of sending, also 
   deepEqual(f.heard, ["backup@2:0", "deploy@3:0"]);
 });
 
-Deno.test("UserCoalescer delivers early at 4 MiB, which replaced events do not count for", () => {
+Deno.test("UserCoalescer delivers early once 4 MiB of events are waiting, not counting replaced events", () => {
   const f = fixture();
   const payload = "x".repeat(64 * 1024);
   for (let i = 1; i <= 100; i++) f.tell("same", i, true, payload);

@@ -73,7 +73,7 @@ Deno.test("Broadcasts.queueAndWait() calls back once after the timeout, even if 
   deepEqual(outcomes, [false]);
 });
 
-Deno.test("Broadcasts.stop() ends all waits without a call, and disarms its timers", () => {
+Deno.test("Broadcasts.stop() drops pending callbacks, and disarms its timers", () => {
   const f = fixture();
   const outcomes: boolean[] = [];
   for (let i = 0; i < 3; i++) f.broadcasts.queueAndWait(ascii("x"), 5000, (sent) => outcomes.push(sent));
@@ -82,7 +82,7 @@ Deno.test("Broadcasts.stop() ends all waits without a call, and disarms its time
   equal(f.clock.armedCount, 0);
 });
 
-Deno.test("an event or a query that is too long for a packet is sent over TCP, an intent is dropped", () => {
+Deno.test("an event or query that is too long for a packet is sent over TCP, but an oversized intent is dropped", () => {
   const f = fixture();
   f.broadcasts.queue("event", new Uint8Array(1000));
   f.broadcasts.passOn("query", new Uint8Array(1001));
@@ -99,7 +99,7 @@ Deno.test("an event or a query that is too long for a packet is sent over TCP, a
   deepEqual(outcomes, [true]);
 });
 
-Deno.test("C.12: a check of a long queue logs a warning, and prunes the queue to its limit", () => {
+Deno.test("C.12: the periodic check warns about a long queue, and prunes it to its limit", () => {
   const f = fixture(200);
   for (let i = 0; i < 127; i++) f.broadcasts.queue("event", ascii(`${i}`));
   equal(f.clock.armedCount, 0);
@@ -118,7 +118,7 @@ Deno.test("C.12: a check of a long queue logs a warning, and prunes the queue to
   equal(f.clock.armedCount, 0);
 });
 
-Deno.test("Broadcasts limits a queue to twice its maximum also between two checks", () => {
+Deno.test("Broadcasts caps a queue at twice its limit between periodic checks", () => {
   const f = fixture(200);
   let most = 0;
   for (let i = 0; i < 2000; i++) {

@@ -35,7 +35,7 @@ Deno.test("D.3: an intent that is not new is not passed on", () => {
   equal(f.broadcasts.depth("intent"), before);
 });
 
-Deno.test("D.3: leave intents are applied, with and without the field for a prune", () => {
+Deno.test("D.3: leave intents are applied, with and without the Prune field", () => {
   const f = partsFixture(["a", "b"]);
   const withoutPrune = encoded((writer) => {
     writer.byte(0).mapHeader(2).string("LTime").uint(7).string("Node").string("a");
@@ -77,7 +77,7 @@ Deno.test("D.5: a new query is passed on once, and advances the query clock", ()
   deepEqual(f.sent, []);
 });
 
-Deno.test("D.5: a query with the flag noBroadcast is not passed on, but is answered", () => {
+Deno.test("D.5: a query with the noBroadcast flag is not passed on, but is answered", () => {
   const f = partsFixture();
   f.router.onMessage(queryMessage({ flags: 3 }));
   equal(f.broadcasts.waiting, false);
@@ -180,7 +180,7 @@ Deno.test("D: an empty user message is ignored", () => {
   deepEqual(f.logger.lines, []);
 });
 
-Deno.test("D: malformed messages are counted, logged with HashiCorp's texts, and not passed on", () => {
+Deno.test("D: malformed messages are counted, logged with HashiCorp's error messages, and not passed on", () => {
   const words = [
     "leave message",
     "join message",

@@ -148,7 +148,7 @@ Deno.test("the push/pull state of an agent without events has 512 nil slots", ()
   equal(encoded.includes("a64576656e7473dc0200" + "c0".repeat(512) + "a54c54696d65"), true);
 });
 
-Deno.test("the push/pull state can have nil, none or few slots", () => {
+Deno.test("the push/pull state is decoded even if its list of event slots is nil, empty or short", () => {
   for (const [hex, length] of [["c0", 0], ["90", 0], ["91c0", 1], ["93c080c0", 3]] as const) {
     const state = decoded(messages.decodePushPull, "81a64576656e7473" + hex);
     equal(state.events.length, length);
@@ -254,7 +254,7 @@ Deno.test("fields that old peers do not send have their zero value", () => {
   equal(decoded(messages.decodeKeyResponse, "c0").keys, null);
 });
 
-Deno.test("the inner message of a relay is everything after the header, with any content", () => {
+Deno.test("decodeRelay() returns everything after the header as the inner message, without validating it", () => {
   const header = fromHex("82a8446573744164647280a8446573744e616d65a0");
   for (const inner of ["", "05", "0580", "ffffff"]) {
     const bytes = new Uint8Array([...header, ...fromHex(inner)]);

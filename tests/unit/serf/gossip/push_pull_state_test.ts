@@ -32,7 +32,7 @@ function learnLeaves(f: ReturnType<typeof partsFixture>, bytes: Uint8Array): voi
   f.clock.runFor(3_000);
 }
 
-Deno.test("D.8: the state has the three clocks, the members that left, and the status time of each member, minus one if it left", () => {
+Deno.test("D.8: the state lists the three clocks, the members that left, and each member's status time (minus one if it left)", () => {
   const f = partsFixture(["a", "b"]);
   for (let i = 0; i < 7; i++) f.memberClock.increment();
   f.queryClock.increment();
@@ -48,7 +48,7 @@ Deno.test("D.8: the state has the three clocks, the members that left, and the s
   deepEqual(state.leftMembers, ["a"]);
 });
 
-Deno.test("D.8: all 512 slots are sent, also empty ones: at least 590 bytes", () => {
+Deno.test("D.8: the state includes all 512 event slots, even the empty ones", () => {
   const f = partsFixture();
   const bytes = f.states.encode();
   equal(bytes.length >= 580 && bytes.length <= 620, true, `${bytes.length} bytes`);
@@ -70,7 +70,7 @@ Deno.test("D.8: after a push/pull, the local clocks are not behind the peer's cl
   equal(f.memberClock.time, 10n);
 });
 
-Deno.test("D.8: an alive member that has left according to a peer is leaving, until a later join message", () => {
+Deno.test("D.8: a live member that a peer lists as left is marked as leaving, until a newer join intent arrives", () => {
   for (const [joinTime, before, after] of [[20n, "leaving", "left"], [22n, "alive", "failed"]] as const) {
     const f = partsFixture(["a"]);
     learn(f, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 20n]]) }), false);
@@ -81,7 +81,7 @@ Deno.test("D.8: an alive member that has left according to a peer is leaving, un
   }
 });
 
-Deno.test("D.8: a member that left is no longer sent as left once its next join message is known", () => {
+Deno.test("D.8: a push/pull stops listing a member as left once a newer join intent has arrived", () => {
   const one = partsFixture(["a"]);
   const other = partsFixture(["a"]);
   one.intents.onLeave(5n, "a", false);
@@ -104,7 +104,7 @@ function afterReturn() {
   return f;
 }
 
-Deno.test("D.8: the stale LeftMembers of HashiCorp's agents do not turn a crash after a return into a leave", () => {
+Deno.test("D.8: a member that returned and then crashed stays failed, even if HashiCorp's agents still list it as left", () => {
   // Such an agent takes over the time of the join message, and each push/pull among them adds one.
   for (const time of [8n, 30n]) {
     for (const isBeforeCrash of [false, true]) {
@@ -121,7 +121,7 @@ Deno.test("D.8: the stale LeftMembers of HashiCorp's agents do not turn a crash 
   }
 });
 
-Deno.test("D.8: beside HashiCorp's agents, a member that has returned can still leave again, or be forced to", () => {
+Deno.test("D.8: in a cluster with HashiCorp's agents, a member that has returned can still leave again, or be forced to", () => {
   const missed = afterReturn();
   const forced = afterReturn();
   for (const f of [missed, forced]) f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
@@ -132,7 +132,7 @@ Deno.test("D.8: beside HashiCorp's agents, a member that has returned can still 
   deepEqual([missed.view()["a"], forced.view()["a"]], ["left", "left"]);
 });
 
-Deno.test("D.8: a member that has not seen the return does not gossip a leave that HashiCorp's agents list", () => {
+Deno.test("D.8: a leave learned from a push/pull is not gossiped in a cluster with HashiCorp's agents", () => {
   const f = partsFixture(["a", "hashicorp"]);
   f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
   learn(f, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 8n]]) }), false);
@@ -152,7 +152,7 @@ Deno.test("D.8: a leave that this side of a partition has missed is gossiped onc
   deepEqual([leave![0], decodeLeave(leave!, 1, leave!.length)], [0, { lTime: 21n, node: "a", prune: false }]);
 });
 
-Deno.test("D.8: a failed member that leaves or has left according to a peer is left here, with the peer's status time", () => {
+Deno.test("D.8: a failed member that a peer lists as leaving or left is marked as left, with the peer's status time", () => {
   for (const hasLeft of [false, true]) {
     const one = partsFixture(["a"]);
     const other = partsFixture(["a"]);
@@ -181,7 +181,7 @@ Deno.test("D.8: a member that returned and then failed stays failed, even if a p
   }
 });
 
-Deno.test("D.8: a member that left here is failed if a peer has seen its return and its failure", () => {
+Deno.test("D.8: a member that left is marked as failed if a peer saw it return and then fail", () => {
   const one = partsFixture(["a"]);
   const other = partsFixture(["a"]);
   one.intents.onJoin(6n, "a");
@@ -214,7 +214,7 @@ Deno.test("D.8: the status time of a member that left on both sides does not inc
   }
 });
 
-Deno.test("D.8: a failed member that has left according to the peer becomes left here, and is not pruned", () => {
+Deno.test("D.8: a failed member that a peer lists as left causes a member-leave event, and is not pruned", () => {
   const f = partsFixture(["a"]);
   f.table.setStatus(f.table.get("a")!, MemberStatus.failed);
   learnLeaves(f, stateOf({ leftMembers: ["a"] }));
@@ -222,7 +222,7 @@ Deno.test("D.8: a failed member that has left according to the peer becomes left
   deepEqual(eventTexts(f.events), ["member-leave a"]);
 });
 
-Deno.test("D.8: the status times of the peer's other members count as join intents", () => {
+Deno.test("D.8: the status time of a member that the peer does not list as left counts as a join intent", () => {
   const f = partsFixture(["a"]);
   f.intents.onLeave(4n, "a", false);
   learn(f, stateOf({ statusLTimes: new Map([["a", 5n], ["unknown", 6n]]) }), false);
@@ -244,7 +244,7 @@ Deno.test("intents and events from a push/pull are not gossiped", () => {
   deepEqual(f.queued(), []);
 });
 
-Deno.test("D.8: the local node refutes a push/pull that lists it as left, with a join intent", () => {
+Deno.test("D.8: the local node gossips a join intent to refute a push/pull that lists it as left", () => {
   const f = partsFixture();
   learn(f, stateOf({ leftMembers: ["me"], statusLTimes: new Map([["me", 40n]]) }), true);
   const [join, ...more] = f.queued();
@@ -266,7 +266,7 @@ Deno.test("D.8: the peer's events are delivered once; nil slots and any number o
   deepEqual(f.eventBuffer.slots[4]!.entries.map(({ name }) => name), ["a"]);
 });
 
-Deno.test("D.8: a join that ignores old events drops all events from before the peer's clock, also later", () => {
+Deno.test("D.8: after a join that ignores old events, events older than the peer's clock are dropped, even in later push/pulls", () => {
   const f = partsFixture();
   const old = { lTime: 8n, events: [{ name: "old", payload: null }] };
   const fresh = { lTime: 9n, events: [{ name: "new", payload: null }] };
@@ -351,7 +351,7 @@ Deno.test("D.8: if a name occurs twice, its last status time counts, even if it 
   equal(f.table.get("a")!.statusTime, 9n);
 });
 
-Deno.test("D.8: members that left have their own status times, in any order of the fields", () => {
+Deno.test("D.8: the status time of a member that left is applied even if StatusLTimes precedes LeftMembers", () => {
   // {StatusLTimes: {a: 5}, LeftMembers: [a]}
   const bytes = Uint8Array.of(
     ...[2, 0x82, 0xac, ...ascii("StatusLTimes"), 0x81, 0xa1, 0x61, 5],
@@ -366,7 +366,7 @@ Deno.test("D.8: members that left have their own status times, in any order of t
   equal(f.table.get("a")!.statusTime, 6n);
 });
 
-Deno.test("D.8: a status time that is not new for the member still advances the clock", () => {
+Deno.test("D.8: a status time advances the clock even if it is already known", () => {
   const f = partsFixture(["a"]);
   f.table.note(f.table.get("a")!, { statusTime: 40n });
   learn(f, stateOf({ statusLTimes: new Map([["a", 40n]]) }), false);
@@ -385,7 +385,7 @@ Deno.test("D.8: a join that ignores old events also drops old events that anothe
   equal(f.eventBuffer.slots.every((slot) => slot === undefined), true);
 });
 
-Deno.test("a join intent from after the wrap of the Lamport times ends a leave from before it", () => {
+Deno.test("a join intent overrides an earlier leave, even if the Lamport clock wrapped around in between", () => {
   const f = partsFixture(["a"]);
   f.memberClock.witness(2n ** 63n);
   f.intents.onLeave(2n ** 64n - 3n, "a", false);
@@ -395,7 +395,7 @@ Deno.test("a join intent from after the wrap of the Lamport times ends a leave f
   equal(f.table.get("a")!.statusTime, 2n);
 });
 
-Deno.test("events are merged in the order of their Lamport times across the wrap", () => {
+Deno.test("events are merged in order of Lamport time, even when the clock wraps around", () => {
   const f = partsFixture();
   f.eventClock.witness(2n ** 63n);
   f.eventClock.witness(2n ** 64n - 3n);

@@ -27,7 +27,7 @@ Deno.test("IntentBuffer.take() removes the intent, so that it is applied once", 
   }
 });
 
-Deno.test("IntentBuffer keeps an intent for the timeout, and never for three times as long", () => {
+Deno.test("IntentBuffer keeps an intent for at least the timeout, and drops it within three times the timeout", () => {
   for (const arrivalMs of [1, 999, 1_000, 1_999]) {
     for (const stepMs of [100, 1_900, 10_000]) {
       for (const [ageMs, lTime] of [[TIMEOUT_MS - 1, 5n], [3 * TIMEOUT_MS, undefined]] as const) {

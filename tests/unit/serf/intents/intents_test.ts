@@ -42,7 +42,7 @@ function fixture() {
   return { clock, logger, memberClock, table, buffer, events, calls, engine, intents, add };
 }
 
-Deno.test("D.3: a join intent makes a leaving member alive, and is passed on", () => {
+Deno.test("D.3: a join intent marks a leaving member as alive, and is passed on", () => {
   const f = fixture();
   const member = f.add("a", leaving, 5);
   equal(f.intents.onJoin(6n, "a"), true);
@@ -72,7 +72,7 @@ Deno.test("D.3: an intent that is not newer than the last one is dropped, but it
   deepEqual(f.calls, []);
 });
 
-Deno.test("D.3: a leave intent makes an alive member leaving, without an event", () => {
+Deno.test("D.3: a leave intent marks a live member as leaving, without an event", () => {
   const f = fixture();
   const member = f.add("a", alive);
   equal(f.intents.onLeave(7n, "a", false), true);
@@ -82,7 +82,7 @@ Deno.test("D.3: a leave intent makes an alive member leaving, without an event",
   deepEqual(f.events, []);
 });
 
-Deno.test("D.3: a leave intent makes a failed member left, with an event and the forced log line", () => {
+Deno.test("D.3: a leave intent marks a failed member as left, emits an event, and is logged as forced", () => {
   const f = fixture();
   const member = f.add("a", failed);
   equal(f.intents.onLeave(7n, "a", false), true);
@@ -138,7 +138,7 @@ Deno.test("D.3: the local node refutes a leave about itself with a newer join, a
   deepEqual(f.logger.lines, ["DEBUG serf: Refuting an older leave intent"]);
 });
 
-Deno.test("D.3: the local node refutes a leave with the Lamport time of its last join, but no older one", () => {
+Deno.test("D.3: the local node refutes a leave with the same Lamport time as its last join, but ignores an older one", () => {
   const f = fixture();
   f.memberClock.witness(50n);
   f.table.note(f.table.get("me")!, { statusTime: 50n });
@@ -155,7 +155,7 @@ Deno.test("D.3: the local node refutes a prune like any other leave", () => {
   equal(f.table.get("me")!.status, alive);
 });
 
-Deno.test("D.3: the local node refutes a status time in a push/pull that it has not sent", () => {
+Deno.test("D.3: the local node refutes a push/pull that gives it a newer status time than it has announced", () => {
   const f = fixture();
   f.memberClock.witness(50n);
   f.table.note(f.table.get("me")!, { statusTime: 50n });
@@ -169,7 +169,7 @@ Deno.test("D.3: the local node refutes a status time in a push/pull that it has 
   deepEqual(f.calls, ["refute at 52"]);
 });
 
-Deno.test("D.3: the local node's own leave makes it leaving, and it never erases itself", () => {
+Deno.test("D.3: the local node's own leave intent marks it as leaving, but does not erase it, even with prune", () => {
   const f = fixture();
   f.engine.state = "leaving";
   equal(f.intents.onLeave(50n, "me", true), true);
@@ -177,7 +177,7 @@ Deno.test("D.3: the local node's own leave makes it leaving, and it never erases
   deepEqual(f.calls, []);
 });
 
-Deno.test("D.3: a leave of the local node is later than its status time at a peer, which a push/pull has raised by one", () => {
+Deno.test("D.3: a peer accepts the local node's leave, even if a push/pull has raised the node's status time there by one", () => {
   const peer = fixture();
   const local = fixture();
   for (const { memberClock } of [peer, local]) memberClock.witness(4n);
@@ -212,7 +212,7 @@ Deno.test("D.1: an intent whose Lamport time the clock refuses changes nothing",
   equal(f.memberClock.time, 0n);
 });
 
-Deno.test("a member can be force-left after intents about it with times up to 2^64-1", () => {
+Deno.test("a force-leave still works after intents have pushed the member's Lamport time to 2^64-1", () => {
   const f = fixture();
   const member = f.add("a", alive);
   f.intents.onJoin(2n ** 63n, "a");
@@ -241,7 +241,7 @@ Deno.test("D.3: the newest intent decides the status, in any order of arrival an
   }));
 });
 
-Deno.test("an intent about an unknown node replaces one from before the wrap of the Lamport times", () => {
+Deno.test("a newer intent about an unknown node replaces the stored one, even if the Lamport clock wrapped around in between", () => {
   const f = fixture();
   f.memberClock.witness(2n ** 63n);
   equal(f.intents.onLeave(2n ** 64n - 1n, "a", false), true);
@@ -289,7 +289,7 @@ Deno.test("a leave of an unknown node is reported once, and not after a newer jo
   deepEqual(reported, ["left"]);
 });
 
-Deno.test("a member that stays leaving after a leave message is checked on", () => {
+Deno.test("a repair is requested for a member that is still leaving 3 s after its leave intent", () => {
   const f = partsFixture(["a"]);
   const checked: string[] = [];
   f.memberlist.repair = ({ reason, about }) => void checked.push(`${reason} ${about.name}`);
@@ -307,7 +307,7 @@ Deno.test("a leaving node gossips a force-leave, even if only one other member i
   deepEqual(queuedLeaves(f), [{ lTime: 6n, node: "failed", prune: false }]);
 });
 
-Deno.test("a failed member has 3 s to refute a leave message each time, no matter how many more arrive", () => {
+Deno.test("after each failure, a member has 3 s to refute a leave intent, and more intents do not extend that time", () => {
   const f = partsFixture(["a"]);
   for (const lTime of [10n, 20n]) {
     f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));

@@ -63,7 +63,7 @@ Deno.test("D.13: a step that takes too long is logged as a warning, and the leav
   ]);
 });
 
-Deno.test("Leaver.stop() ends the pause of a leave", () => {
+Deno.test("Leaver.stop() cancels the wait at the end of a leave", () => {
   const f = fixture();
   f.start();
   f.pending.intent!(true);

@@ -73,7 +73,7 @@ Deno.test("KeyManager sends no request while messages are not encrypted, because
   throws(() => manager.list(() => {}), { name: "StateError", message: NOT_STRICT_TEXT });
 });
 
-Deno.test("KeyManager sends the query of the request to all members, with the default timeout", () => {
+Deno.test("KeyManager sends each key operation as a query to all members, with the default timeout", () => {
   const f = fixture(2);
   f.manager.install(KEY, f.done);
   f.manager.use(KEY, f.done);
@@ -86,7 +86,7 @@ Deno.test("KeyManager sends the query of the request to all members, with the de
   deepEqual(keys, [[7, 1, 2, 3], [7, 1, 2, 3], [7, 1, 2, 3], [7]]);
 });
 
-Deno.test("KeyManager ends as soon as all members have responded, and cancels the query", () => {
+Deno.test("KeyManager finishes as soon as all members have responded, and cancels the query", () => {
   const f = fixture(2);
   f.manager.use(KEY, f.done);
   f.state.sink!.onAck("a");
@@ -99,7 +99,7 @@ Deno.test("KeyManager ends as soon as all members have responded, and cancels th
   equal(f.state.cancelled, 1);
 });
 
-Deno.test("KeyManager: the result names members without a response, and has an error", () => {
+Deno.test("KeyManager reports an error, and lists the members that did not respond", () => {
   const f = fixture(3);
   f.manager.use(KEY, f.done);
   f.answer("a");
@@ -111,7 +111,7 @@ Deno.test("KeyManager: the result names members without a response, and has an e
   equal(f.clock.armedCount, 0);
 });
 
-Deno.test("KeyManager: the result has the error of each node, for each kind of error", () => {
+Deno.test("KeyManager reports an error for each node that refuses the request or sends an invalid response", () => {
   const f = fixture(4);
   f.manager.remove(KEY, f.done);
   f.answer("a", { result: false, message: "Removing the primary key is not allowed" });
@@ -142,7 +142,7 @@ Deno.test("KeyManager counts the nodes that have each key; a node's warning is r
   deepEqual(f.logger.lines, [`WARN serf: ${remark}`]);
 });
 
-Deno.test("KeyManager has an upper bound of distinct keys", () => {
+Deno.test("KeyManager lists at most 4096 distinct keys", () => {
   const f = fixture(2);
   f.manager.list(f.done);
   f.answer("a", { keys: Array.from({ length: 5000 }, (_, i) => `k${i}`) });
@@ -151,7 +151,7 @@ Deno.test("KeyManager has an upper bound of distinct keys", () => {
   deepEqual([keys.size, keys.get("k0"), keys.get("k4999")], [4096, 2, undefined]);
 });
 
-Deno.test("KeyManager: an error of send() is thrown, and done is not called", () => {
+Deno.test("KeyManager: if send() throws, the error reaches the caller, and the callback is not called", () => {
   const results: KeyResult[] = [];
   const refuse = () => {
     throw new Error("no");

@@ -39,7 +39,7 @@ Deno.test("D.7: keys are installed, used and removed, and saved each time", () =
   deepEqual(f.heardQueries, []);
 });
 
-Deno.test("D.7: errors have the texts of HashiCorp's agents", () => {
+Deno.test("D.7: error messages match those of HashiCorp's agents", () => {
   const f = partsFixture([], {}, { keyring: new Keyring([key(1)]) });
   const cases = [
     ["install-key", request(key(1, 5)), "key size must be 16, 24 or 32 bytes", "Failed to install key"],
@@ -84,7 +84,7 @@ Deno.test("D.7: without encryption, all requests fail", () => {
   ]);
 });
 
-Deno.test("D.7: a list has all keys and the primary key", () => {
+Deno.test("D.7: a list request returns all keys, and identifies the primary key", () => {
   const f = partsFixture([], {}, { keyring: new Keyring([key(1), key(2, 16)]) });
   deepEqual(ask(f, "list-keys", request(new Uint8Array(0))), {
     result: true,
@@ -116,7 +116,7 @@ Deno.test("interfaces 6.2: a truncated list of keys has as many keys as fit into
   equal(bytes <= 1024 && bytes + 25 > 1024, true, `${count} keys in ${bytes} bytes`);
 });
 
-Deno.test("D.7: if the keyring file cannot be written, the response has the error, and the key is in use", () => {
+Deno.test("D.7: if the keyring file cannot be written, the response reports the error, but the key stays installed", () => {
   const keyring = new Keyring([key(1)]);
   const saveKeys = (_keys: unknown, done: (error: Error) => void) =>
     done(new Error("Failed to write keyring file: open /k: permission denied"));

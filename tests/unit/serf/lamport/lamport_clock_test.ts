@@ -38,7 +38,7 @@ Deno.test("LamportClock is monotonic and exact for all times that are not close 
   }));
 });
 
-Deno.test("LamportClock refuses the last times before the wrap if its own time is one of the first after it, and counts them", () => {
+Deno.test("LamportClock refuses times close to 2^64 while its own time is close to 0, and counts the refusals", () => {
   const clock = new LamportClock();
   clock.witness(7n);
   equal(clock.witness(LAST), false);

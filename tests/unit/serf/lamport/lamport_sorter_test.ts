@@ -46,7 +46,7 @@ Deno.test("LamportSorter.flush() delivers each message at once, and only once", 
   deepEqual(f.delivered, ["a", "b"]);
 });
 
-Deno.test("LamportSorter.addAndFlush() delivers a message at once, after the earlier ones that wait", () => {
+Deno.test("LamportSorter.addAndFlush() delivers a message at once, after any earlier messages that are waiting", () => {
   const f = fixture();
   f.add(5n, "a");
   f.lamportClock.witness(6n);

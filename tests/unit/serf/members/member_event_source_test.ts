@@ -6,7 +6,7 @@ import type { MemberRecord } from "../../../../lib/serf/members/member_table.ts"
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../../support/fakes/serf.ts";
 
-Deno.test("MemberEventSource emits and logs member events, with the texts of HashiCorp's agents", () => {
+Deno.test("MemberEventSource emits and logs member events, with the same log lines as HashiCorp's agents", () => {
   const logger = new RecordingLogger();
   const types: string[] = [];
   const events = new MemberEventSource(

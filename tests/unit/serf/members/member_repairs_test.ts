@@ -57,7 +57,7 @@ Deno.test("D.11: the probability of a reconnect attempt is failed / (members - f
   ok(f.logger.lines.includes("DEBUG serf: forgoing reconnect for random throttling"));
 });
 
-Deno.test("all members together ping a failed member about once per probe interval, and seldom wake up for it", () => {
+Deno.test("the cluster as a whole pings a failed member about once per probe interval, with few extra timer wakeups", () => {
   for (const size of [1, 20]) {
     const f = fixture(size);
     f.add("gone", failed);
@@ -110,7 +110,7 @@ Deno.test("a leaving member is suspected if its address refuses connections or h
   }
 });
 
-Deno.test("pings prefer recent failures, but reach every old one and are no more frequent", () => {
+Deno.test("pings favor recently failed members, but still reach all the others, without raising the total rate", () => {
   const f = fixture(4);
   for (let i = 0; i < 200; i++) {
     f.add(`gone${i}`, failed);
@@ -123,7 +123,7 @@ Deno.test("pings prefer recent failures, but reach every old one and are no more
   ok(f.about("failed").length < 5_200);
 });
 
-Deno.test("all members together send at most about ten pings per probe interval to failed members", () => {
+Deno.test("the cluster as a whole sends at most about ten pings per probe interval to failed members", () => {
   const f = fixture(100);
   for (let i = 0; i < 50; i++) f.add(`gone${i}`, failed);
   f.clock.run(1_000_000);
@@ -158,7 +158,7 @@ Deno.test("D.11: more failures do not postpone the next reconnect attempt, but a
   equal(f.about("reconnect").length, 4);
 });
 
-Deno.test("a failed member gets a tenth of the pings, and one warning, while another agent has its address", () => {
+Deno.test("while another agent uses a failed member's address, the member is pinged a tenth as often, and one warning is logged", () => {
   const f = fixture(1);
   f.add("gone", failed);
   f.clock.run(INTERVAL);

@@ -28,7 +28,7 @@ Deno.test("MemberTable.add() copies address, versions, tags and status", () => {
   throws(() => table.add(node, alive, 0n), { name: "AssertionError" });
 });
 
-Deno.test("MemberTable only changes a member's address and tags in refresh()", () => {
+Deno.test("MemberTable does not pick up a node's new address and tags until refresh() is called", () => {
   const table = new MemberTable(new SimClock());
   const node = makeNode("a", "10.0.0.1", 7000, ascii("web"));
   table.add(node, alive, 0n);
@@ -54,7 +54,7 @@ Deno.test("MemberTable.all keeps the order in which members became known", () =>
   equal(table.get("a"), undefined);
 });
 
-Deno.test("MemberTable.revision increases exactly with visible changes", () => {
+Deno.test("MemberTable.revision increases with every visible change, and not otherwise", () => {
   const table = new MemberTable(new SimClock());
   for (const name of ["a", "b"]) table.add(makeNode(name), alive, 0n);
   const [member, other] = [liveMember(table, "a"), liveMember(table, "b")];
@@ -73,7 +73,7 @@ Deno.test("MemberTable.revision increases exactly with visible changes", () => {
   equal(table.revision, before + 3);
 });
 
-Deno.test("MemberTable.setStatus() starts the leave time, and keeps it when a failed member is declared left", () => {
+Deno.test("MemberTable.setStatus() records when a member failed, and keeps that time when the member is marked as left", () => {
   const clock = new SimClock();
   const table = new MemberTable(clock);
   table.add(makeNode("a"), alive, 0n);
@@ -153,7 +153,7 @@ Deno.test("MemberTable keeps lists and counts consistent with the members, for a
   }));
 });
 
-Deno.test("MemberTable: to erase 100 000 members takes about as long as to add them", () => {
+Deno.test("MemberTable erases 100,000 members in time comparable to adding them", () => {
   const nodes = Array.from({ length: 100_000 }, (_, i) => makeNode(`n${i}`));
   const table = new MemberTable(new SimClock());
   const addMs = cpuMsOf(() => nodes.forEach((node) => table.add(node, alive, 0n)));

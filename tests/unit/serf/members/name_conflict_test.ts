@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { makeNode } from "../../../support/fakes/serf.ts";
 import { partsFixture } from "../../../support/fakes/serf_parts.ts";
 
-Deno.test("interfaces 2.15: a conflict about the local name is logged as an error; without a vote the node stays", () => {
+Deno.test("interfaces 2.15: a conflict about the local name is logged as an error; without a vote the node keeps running", () => {
   const f = partsFixture([], { resolveNameConflicts: false });
   f.conflicts.onConflict(makeNode("me"), Uint8Array.of(127, 0, 0, 9), 7001);
   deepEqual(f.logger.lines, [

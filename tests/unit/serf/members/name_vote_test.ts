@@ -56,7 +56,7 @@ Deno.test("D.10: a conflict about the local name starts a vote, without acks, wi
   deepEqual([name, new TextDecoder().decode(payload!), flags, timeoutNs], ["_serf_conflict", "me", 0, 3.2e9]);
 });
 
-Deno.test("D.10: if the majority votes for the local node's address, the local node stays", () => {
+Deno.test("D.10: if the majority votes for the local node's address, the local node keeps running", () => {
   const f = partsFixture(["a", "b", "c"]);
   conflict(f);
   const query = question(f);
@@ -86,7 +86,7 @@ Deno.test("D.10: if there is no majority for the local node's address, the local
   }
 });
 
-Deno.test("name conflict: without a response, the agent stays, and logs both addresses", () => {
+Deno.test("name conflict: if nobody votes, the agent keeps running, and logs both addresses", () => {
   for (const members of [[], ["a"], ["a", "b", "c"]]) {
     const f = partsFixture(members);
     conflict(f);
@@ -161,7 +161,7 @@ Deno.test("D.10: there is one vote at a time; a leaving node starts no vote, and
   equal(f.queryClock.time, query.lTime + 1n);
 });
 
-Deno.test("D.10: if the query cannot be sent, the node stays, logs the reason, and starts the next vote", () => {
+Deno.test("D.10: if the query cannot be sent, the node keeps running, logs the reason, and starts the next vote", () => {
   const f = partsFixture(["a"], { queryBytesMax: 20 });
   for (let i = 0; i < 2; i++) {
     conflict(f);
@@ -172,7 +172,7 @@ Deno.test("D.10: if the query cannot be sent, the node stays, logs the reason, a
   equal(f.world.minorities, 0);
 });
 
-Deno.test("name conflict: a node that has lost the vote stays, if the other node has ended in the meantime", () => {
+Deno.test("name conflict: a node that lost the vote keeps running if the other node has stopped in the meantime", () => {
   const f = partsFixture(["a"]);
   const asked: string[] = [];
   Object.assign(f.engine.memberlist, {
@@ -200,7 +200,7 @@ function holdNamesakeCheck(f: Fixture): (isRunning: boolean) => void {
   return (isRunning) => waiting.splice(0).forEach((done) => done(isRunning));
 }
 
-Deno.test("name conflict: the other node is a rival if it is running, unless most votes so far are for the local node", () => {
+Deno.test("name conflict: findRival() reports the other node if it is running, unless most votes so far are for the local node", () => {
   const cases = [
     { votes: [], isRunning: true, rival: "127.0.0.9:7001" },
     { votes: [], isRunning: false, rival: "undefined" },
@@ -221,7 +221,7 @@ Deno.test("name conflict: the other node is a rival if it is running, unless mos
   }
 });
 
-Deno.test("name conflict: a leave does not wait for the other node without a conflict, or with a majority", () => {
+Deno.test("name conflict: findRival() reports no rival at once if there is no conflict, or if the local node has a majority", () => {
   const f = partsFixture(["a"]);
   holdNamesakeCheck(f);
   const found: unknown[] = [];

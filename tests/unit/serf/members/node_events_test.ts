@@ -34,7 +34,7 @@ Deno.test("D.2: a new node is an alive member, with an event and Serf's log line
   deepEqual(f.logger.lines, ["INFO serf: EventMemberJoin: a 10.1.2.3"]);
 });
 
-Deno.test("D.2: a buffered intent gives a new member its Lamport time, and not its status", () => {
+Deno.test("D.2: a new member takes its status time from a buffered intent, but starts as alive", () => {
   const f = fixture();
   f.buffer.upsert("a", 8n, 0);
   f.nodeEvents.onJoin(makeNode("a"));
@@ -52,7 +52,7 @@ Deno.test("D.2: a buffered intent is not applied again when the member is erased
   equal(f.table.get("a")!.status, alive);
 });
 
-Deno.test("D.2: a node that announces its end has left, even if its leave intent was lost or comes later", () => {
+Deno.test("D.2: a node that memberlist reports as left is marked as left, even if its leave intent has not arrived", () => {
   const f = fixture();
   const node = makeNode("a");
   f.nodeEvents.onJoin(node);

@@ -43,7 +43,7 @@ Deno.test("D.12: an ack moves the local coordinate, and the peer's coordinate is
   equal(Buffer.compare(before, f.coordinates.payload()) !== 0, true);
 });
 
-Deno.test("D.12: a returned copy of the local coordinate does not change", () => {
+Deno.test("D.12: coordinateOf() returns a copy that later acks do not change", () => {
   const f = fixture();
   const mine = f.coordinates.coordinateOf("me")!;
   f.coordinates.onPing("a", 25, payloadOf(ORIGIN));
@@ -109,7 +109,7 @@ Deno.test("PingCoordinates keeps coordinates of members only, until they are era
   equal(f.coordinates.coordinateOf("a"), undefined);
 });
 
-Deno.test("an ack carries the current summary after the coordinate, and the receiver gets it back", () => {
+Deno.test("an ack carries the current summary after the coordinate, and the receiver extracts it", () => {
   const [sender, receiver] = [fixture().coordinates, fixture().coordinates];
   const coordinate = [...sender.payload()];
   const summaries = [[1, 2], [3, 4], [5], [], [6, 7, 8]];

@@ -48,7 +48,7 @@ Deno.test("D.11: the reaper erases failed members after the reconnect timeout, a
   deepEqual(f.table.all.map((member) => member.name), ["alive"]);
 });
 
-Deno.test("D.11: the first timeout with a tag of the failed member counts, and none for members that left", () => {
+Deno.test("D.11: a failed member is reaped after the first timeout that matches its tags, but tags are ignored for a member that left", () => {
   const f = fixture([
     { tag: "role", value: "pod", timeoutMs: HOUR },
     { tag: "zone", value: "a", timeoutMs: 2 * HOUR },

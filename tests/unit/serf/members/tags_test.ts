@@ -16,7 +16,7 @@ const decode = (hex: string) => Object.fromEntries(decodeTags(fromHex(hex)));
 const encode = (tags: Record<string, string>, protocol = 5) =>
   toHex(encodeTags(new Map(Object.entries(tags)), protocol));
 
-Deno.test("encodeTags() writes ff and a map sorted by key", () => {
+Deno.test("encodeTags() writes the marker byte 0xff, followed by a map sorted by key", () => {
   equal(encode({}), "ff80");
   equal(encode({ role: "web", dc: "eu" }), "ff82a26463a26575a4726f6c65a3776562");
   equal(encode({ dc: "eu", role: "web" }, 3), encode({ role: "web", dc: "eu" }));
@@ -25,12 +25,12 @@ Deno.test("encodeTags() writes ff and a map sorted by key", () => {
   deepEqual(keys, ["\uff5e", "\u{1f600}"]);
 });
 
-Deno.test("encodeTags() only writes the role for protocol 2", () => {
+Deno.test("encodeTags() writes only the role in protocol 2", () => {
   equal(encode({ role: "web", dc: "eu" }, 2), "776562");
   equal(encode({ dc: "eu" }, 2), "");
 });
 
-Deno.test("decodeTags() takes bytes without ff for the role, and no bytes for an empty role", () => {
+Deno.test("decodeTags() treats metadata that does not start with 0xff as the role, even if it is empty", () => {
   deepEqual(decode("776562"), { role: "web" });
   deepEqual(decode(""), { role: "" });
   deepEqual(decode("81a161a162"), { role: "\udc81\udca1a\udca1b" });
@@ -70,7 +70,7 @@ Deno.test("announcesExtensions() finds the extension level only after a complete
   }
 });
 
-Deno.test("announcesExtensions() reads the versions only if the tags leave no room for the extension level", () => {
+Deno.test("announcesExtensions() falls back on the protocol versions only if the tags leave no room for the extension level", () => {
   for (const [bytes, pMin, expected] of [[512, 2, true], [512, 1, false], [511, 2, false]] as const) {
     const { meta, versions } = makeNode(
       "a",
@@ -97,13 +97,13 @@ Deno.test("encodeMeta() adds the extension level from protocol 3 on, if the tags
   }
 });
 
-Deno.test("a role of protocol 2 announces no extensions, whatever its bytes", () => {
+Deno.test("a protocol 2 role is never mistaken for an announcement of extensions", () => {
   equal(extensionLevelOf(fromHex("778003")), 0);
   const { meta, versions } = makeNode("a", "127.0.0.1", 7946, new Uint8Array(512).fill(0x77));
   equal(announcesExtensions({ meta, versions: { ...versions, pMin: 2 } }), false);
 });
 
-Deno.test("hasSameTags() ignores what follows the tags, and compares malformed tags whole", () => {
+Deno.test("hasSameTags() ignores what follows the tags, and compares malformed tags byte for byte", () => {
   const isSame = (a: string, b: string) => hasSameTags(fromHex(a), fromHex(b));
   equal(isSame("ff81a161a16202", "ff81a161a1620390"), true);
   equal(isSame("ff81a161a16203", "ff81a161a16303"), false);

@@ -10,7 +10,7 @@ import { RecordingMetrics } from "../../../support/recording_metrics.ts";
 
 const HELD_MS = 3_000;
 
-Deno.test("the status follows from the liveness and the latest intent, in any order of arrival", () => {
+Deno.test("a member's status depends on whether it is alive and on its newest intent, in whatever order the messages arrive", () => {
   const intent = fc.record({ lTime: fc.bigInt({ min: 1n, max: 30n }), isLeave: fc.boolean() });
   const intents = fc.uniqueArray(intent, { selector: ({ lTime }) => lTime, minLength: 1, maxLength: 6 });
   fc.assert(fc.property(intents, fc.nat(7), (all, deathAt) => {
@@ -32,7 +32,7 @@ Deno.test("the status follows from the liveness and the latest intent, in any or
   }));
 });
 
-Deno.test("a member that returns after a leave does not fail in between, whichever message comes first", () => {
+Deno.test("a member that returns after a leave is not reported as failed in between, whichever message comes first", () => {
   for (const isJoinFirst of [false, true]) {
     const f = partsFixture(["a"]);
     f.nodeEvents.onLeave(goneNode("a", NodeStatus.left));
@@ -43,7 +43,7 @@ Deno.test("a member that returns after a leave does not fail in between, whichev
   }
 });
 
-Deno.test("a member keeps the reason of its last change of status, and not that of later news", () => {
+Deno.test("the recorded reason for a member's status changes only when the status does", () => {
   const f = partsFixture(["a"]);
   const kind = () => f.table.get("a")!.reason.kind;
   equal(kind(), "announced");
@@ -60,7 +60,7 @@ Deno.test("a member keeps the reason of its last change of status, and not that 
   equal(kind(), "listedLeft");
 });
 
-Deno.test("a leave message about a member that was silent stands after 3 s, unless the member refutes it", () => {
+Deno.test("a leave intent about an unresponsive member takes effect after 3 s, unless the member refutes it", () => {
   const answers = { nothing: "left", join: "failed", alive: "alive", shutdown: "failed" };
   for (const [answer, status] of Object.entries(answers)) {
     const f = partsFixture(["a"]);
@@ -76,7 +76,7 @@ Deno.test("a leave message about a member that was silent stands after 3 s, unle
   }
 });
 
-Deno.test("a leave message stands at once on the operator's agent, and if the member's process has ended", () => {
+Deno.test("a leave intent takes effect at once on the agent that ran force-leave, or if the member's process has exited", () => {
   const f = partsFixture(["silent", "ended"]);
   f.nodeEvents.onLeave(goneNode("silent", NodeStatus.dead));
   f.nodeEvents.onLeave(Object.assign(goneNode("ended", NodeStatus.dead), { reason: { kind: "refused" } }));
@@ -85,7 +85,7 @@ Deno.test("a leave message stands at once on the operator's agent, and if the me
   deepEqual(f.view(), { me: "alive", silent: "left", ended: "left" });
 });
 
-Deno.test("a member that left is failed if a peer lists it as failed at the time of the leave or later", () => {
+Deno.test("a member that left is marked as failed if a peer lists it as failed at the time of the leave or later", () => {
   for (const [lTime, status] of [[4n, "left"], [5n, "failed"], [6n, "failed"]] as const) {
     const f = partsFixture(["a"]);
     f.intents.onLeave(5n, "a", false);
@@ -96,7 +96,7 @@ Deno.test("a member that left is failed if a peer lists it as failed at the time
   }
 });
 
-Deno.test("beside HashiCorp's agents, a push/pull that lists a member as left counts after a failure, but not after an earlier leave", () => {
+Deno.test("with HashiCorp's agents, a push/pull that lists a returned member as left is trusted if the member had failed, but not if it had left", () => {
   for (const [end, status] of [[NodeStatus.dead, "leaving"], [NodeStatus.left, "alive"]] as const) {
     const f = partsFixture(["a"]);
     f.nodeEvents.onLeave(goneNode("a", end));

@@ -6,7 +6,7 @@ import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 const A = Address.fromHost("127.0.0.1", 7946);
 const B = Address.fromHost("127.0.0.1", 7947);
 
-Deno.test("DirectFilter tells queries apart by sender and ID, and is unsure of those from before its start", () => {
+Deno.test("DirectFilter tells queries apart by sender and ID, and returns 'unsure' for a query sent before the filter started", () => {
   const clock = new SimClock();
   const filter = new DirectFilter(clock);
   clock.runFor(500);
@@ -16,7 +16,7 @@ Deno.test("DirectFilter tells queries apart by sender and ID, and is unsure of t
   equal(filter.record(A, 2, 600), "unsure");
 });
 
-Deno.test("DirectFilter never takes a query that it has forgotten for a new one", () => {
+Deno.test("DirectFilter does not mistake a forgotten query for a new one", () => {
   const clock = new SimClock();
   const filter = new DirectFilter(clock);
   clock.runFor(10_000);

@@ -28,7 +28,7 @@ Deno.test("D.11: queries from before a restart are ignored", () => {
   equal(queries.record(7n, 1), "new");
 });
 
-Deno.test("QueryBuffer is bounded in queries per Lamport time", () => {
+Deno.test("QueryBuffer records at most 4096 queries per Lamport time", () => {
   const queries = new QueryBuffer(new LamportClock(), 512);
   for (let id = 0; id < 4096; id++) queries.record(1n, id);
   equal(queries.record(1n, 4096), "full");

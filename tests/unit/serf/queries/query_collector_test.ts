@@ -72,7 +72,7 @@ Deno.test("QueryCollector: the sink of a cancelled query is not called any more"
   deepEqual(f.heard, []);
 });
 
-Deno.test("QueryCollector does not log late responses to the last cancelled queries", () => {
+Deno.test("QueryCollector does not log late responses to recently cancelled queries", () => {
   const f = fixture();
   f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink).cancel();
   f.answer("a");
@@ -105,7 +105,7 @@ Deno.test("QueryCollector.stop() ends each query once", () => {
   deepEqual(f.heard, ["done", "done"]);
 });
 
-Deno.test("QueryCollector has an upper bound of responses and of queries", () => {
+Deno.test("QueryCollector limits the number of responses per query, and the number of running queries", () => {
   const f = fixture();
   f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink);
   for (let i = 0; i < 200; i++) f.answer(`n${i}`);
@@ -133,7 +133,7 @@ Deno.test("QueryCollector: a response or a decline also counts as the ack, if ac
   deepEqual(f.heard, ["ack a", "a: ", "ack b", "b: ", "ack c", "c declines"]);
 });
 
-Deno.test("QueryCollector: end() ends the query at the next turn, and late responses are not logged", () => {
+Deno.test("QueryCollector: end() ends the query on the next turn of the event loop, and late responses are not logged", () => {
   const f = fixture();
   const running = f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink);
   running.end();
@@ -148,7 +148,7 @@ Deno.test("QueryCollector: end() ends the query at the next turn, and late respo
   deepEqual(f.logger.lines, []);
 });
 
-Deno.test("QueryCollector reports announced responses that are missing, in any order of the messages", () => {
+Deno.test("QueryCollector reports responses that were announced but never arrived, regardless of message order", () => {
   const f = fixture();
   let lost: ReadonlyMap<string, string> | undefined;
   f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, {

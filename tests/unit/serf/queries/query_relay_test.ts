@@ -45,7 +45,7 @@ Deno.test("D.6: only alive members with a recent protocol are relays", () => {
   deepEqual(ask(f, 4).slice(1).sort(), ["127.0.1.2:7946", "127.0.1.3:7946"]);
 });
 
-Deno.test("interfaces 6.2: a response that is too long only as a relay message is sent directly, and an error is reported", () => {
+Deno.test("interfaces 6.2: a response that is too long to relay is still sent directly, and an error is reported", () => {
   const f = withPeers(3);
   ask(f, 2);
   f.clock.runFor(1);

@@ -43,12 +43,12 @@ Deno.test("a query is answered at once in a small cluster that 100 members have 
   equal(ask(f, { flags: 1 }).length, 1);
 });
 
-Deno.test("D.5: an ack is only sent on request, also with timeout 0", () => {
+Deno.test("D.5: an ack is sent only if the query requests one, and a timeout of 0 does not prevent it", () => {
   equal(ask(partsFixture(), { flags: 0 }).length, 0);
   equal(ask(partsFixture(), { flags: 1, timeoutNs: 0 }).length, 1);
 });
 
-Deno.test("D.5: all node filters must have the local name", () => {
+Deno.test("D.5: a query matches only if every node filter lists the local node", () => {
   const nodes = (...names: string[]): QueryFilter => ({ kind: "nodes", names });
   equal(ask(partsFixture(), { flags: 1, filters: filters(nodes("a", "me")) }).length, 1);
   equal(ask(partsFixture(), { flags: 1, filters: filters(nodes("a")) }).length, 0);
@@ -56,7 +56,7 @@ Deno.test("D.5: all node filters must have the local name", () => {
   equal(ask(partsFixture(), { flags: 1, filters: filters(nodes()) }).length, 0);
 });
 
-Deno.test("D.5: tag filters match any part of the value, and a missing tag is the empty text", () => {
+Deno.test("D.5: tag filters match any part of the value, and a missing tag counts as an empty string", () => {
   const tag = (name: string, expr: string): QueryFilter => ({ kind: "tag", tag: name, expr });
   const acks = (...list: QueryFilter[]) => {
     const f = partsFixture();
@@ -72,14 +72,14 @@ Deno.test("D.5: tag filters match any part of the value, and a missing tag is th
   equal(acks({ kind: "nodes", names: ["me"] }, tag("dc", "us")), 0);
 });
 
-Deno.test("D.5: a query with too many tag filters does not match, because each takes time", () => {
+Deno.test("D.5: a query with more than 8 tag filters does not match", () => {
   const many = (count: number) =>
     filters(...Array.from({ length: count }, (): QueryFilter => ({ kind: "tag", tag: "x", expr: "" })));
   equal(ask(partsFixture(), { flags: 1, filters: many(8) }).length, 1);
   equal(ask(partsFixture(), { flags: 1, filters: many(9) }).length, 0);
 });
 
-Deno.test("D.5: a query with too many filters does not match", () => {
+Deno.test("D.5: a query with more than 256 filters does not match", () => {
   const many = (count: number) =>
     filters(...Array.from({ length: count }, (): QueryFilter => ({ kind: "nodes", names: ["me"] })));
   equal(ask(partsFixture(), { flags: 1, filters: many(256) }).length, 1);
@@ -169,7 +169,7 @@ Deno.test("D.5: a response of more than 1024 bytes is not sent", () => {
   equal(f.logger.matching("response exceeds limit of 1024 bytes").length, 1);
 });
 
-Deno.test("D.5: a response of 1024 bytes is sent once; after one that was too long, another is possible", () => {
+Deno.test("D.5: a query accepts one response of up to 1024 bytes before its deadline, even after an oversized attempt", () => {
   const f = partsFixture();
   ask(f, {});
   f.clock.runFor(1);
@@ -215,7 +215,7 @@ Deno.test("D.5: an ack above the size limit is logged as an error", () => {
   ]);
 });
 
-Deno.test("D.5: a query without a handler is only declined if its sender accepts that", () => {
+Deno.test("D.5: a query without a handler is declined only if its sender supports declines", () => {
   const flagsOf = (flags: number, name = "load", claims = 0) => {
     const f = partsFixture();
     f.world.onQuery = (query) => {
@@ -232,7 +232,7 @@ Deno.test("D.5: a query without a handler is only declined if its sender accepts
   deepEqual(flagsOf(ack | extended, "_serf_ping"), [ResponseFlag.ack]);
 });
 
-Deno.test("D.5: a query is declined when the last claim is released, but not after a response or the deadline", () => {
+Deno.test("D.5: a query is declined when its last handler releases it, but not after a response or the deadline", () => {
   const { extended } = QueryFlag;
   for (const [end, expected] of [["release", 1], ["respond", 1], ["expire", 0]] as const) {
     const f = partsFixture();
@@ -252,7 +252,7 @@ Deno.test("D.5: a query is declined when the last claim is released, but not aft
   }
 });
 
-Deno.test("D.5: a long response goes over TCP, if the sender accepts that and is the member at this address", () => {
+Deno.test("D.5: a long response is sent over TCP only if the query's sender supports that, and is a known member at the reply address", () => {
   const asker = { flags: QueryFlag.extended, addr: Uint8Array.of(127, 0, 0, 1), port: 7946, sourceNode: "a" };
   const respond = (fields: Partial<QueryMessage>, bytes: number) => {
     const f = partsFixture(["a"]);

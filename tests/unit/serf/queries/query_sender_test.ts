@@ -11,12 +11,12 @@ import { partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts
 const SINK = { onAck() {}, onResponse() {}, onDone() {} };
 const NONE = new Uint8Array(0);
 
-Deno.test("interfaces 6.3: the default timeout grows with the digits of the number of nodes", () => {
+Deno.test("interfaces 6.3: the default timeout grows with the number of digits in the cluster size", () => {
   const cases = [[1, 3200], [9, 3200], [10, 6400], [99, 6400], [100, 9600]] as const;
   for (const [nodes, timeoutMs] of cases) equal(defaultQueryTimeoutMs(200, nodes), timeoutMs, `${nodes}`);
 });
 
-Deno.test("D.5: a query has all parameters, is gossiped, and is delivered to the local node", () => {
+Deno.test("D.5: a query is gossiped with all its parameters, and is delivered to the local node", () => {
   const f = partsFixture(["a"]);
   Object.assign(f.memberlist, { liveNode: makeNode });
   for (let i = 0; i < 3; i++) f.queryClock.increment();
@@ -98,7 +98,7 @@ Deno.test("interfaces 6.2: a query that is too long is refused, and nothing is s
   throws(() => tighter.querySender.send("load", new Uint8Array(100), QUERY_DEFAULTS, SINK));
 });
 
-Deno.test("interfaces 6.2: a query has at most 60 KiB, because receivers accept no longer message", () => {
+Deno.test("interfaces 6.2: a query is limited to 60 KiB, even if the configured limit is higher", () => {
   const f = partsFixture(["a"], { queryBytesMax: 100_000 });
   throws(() => f.querySender.send("load", new Uint8Array(61_440), QUERY_DEFAULTS, SINK), {
     message: "query exceeds limit of 61440 bytes",
@@ -161,7 +161,7 @@ Deno.test("a query of the local node is delivered before send() returns, without
   deepEqual(delays, [1500], "the timeout of the query");
 });
 
-Deno.test("D.5: filters that are matched after the end of a query have no effect", () => {
+Deno.test("D.5: a filter result is ignored if it arrives after the query was cancelled", () => {
   const results: (() => void)[] = [];
   const regex: RegexMatcher = {
     matches: (_expression, texts, done) => void results.push(() => done(texts.map(() => true))),
@@ -188,7 +188,7 @@ Deno.test("D.5: a query with more tag filters than members accept is refused", (
   equal(f.heardQueries.length, 1);
 });
 
-Deno.test("D.5: a long query forbids passing it on, because it would stay in the queues of HashiCorp's agents", () => {
+Deno.test("D.5: a long query sets noBroadcast to stay out of the queues of HashiCorp's agents, but our agents still pass it on", () => {
   const f = partsFixture([], { queryBytesMax: 4_096 });
   const gossiped: Uint8Array[] = [];
   Object.assign(f.memberlist, { gossipLong: (message: Uint8Array) => gossiped.push(message.slice()) });

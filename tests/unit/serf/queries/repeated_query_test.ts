@@ -45,7 +45,7 @@ Deno.test("RepeatedQuery is sent again to members without a response; after the 
   equal(f.clock.armedCount, 0);
 });
 
-Deno.test("RepeatedQuery delivers one response per member, to any of its queries", () => {
+Deno.test("RepeatedQuery delivers only one response per member, even if the member answers several attempts", () => {
   const f = fixture(["a", "b"]);
   f.clock.runFor(2000);
   for (const round of [1, 0, 1]) f.answer(round, "a");

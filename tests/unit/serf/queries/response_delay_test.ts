@@ -36,7 +36,7 @@ Deno.test("ResponseDelay: the delay is at most a quarter of the timeout, and 0 w
   ok(answersMs(10_000, -1).timesMs.every((ms) => ms === 0));
 });
 
-Deno.test("ResponseDelay: a query that arrives while other answers wait is answered together with them, within its maximum delay", () => {
+Deno.test("ResponseDelay: waiting answers are sent together, early enough for the query with the shortest timeout", () => {
   const clock = new SimClock();
   const spread = new ResponseDelay(clock, new SeededRandom(1), () => 10_000);
   const timesMs: number[] = [];
@@ -45,7 +45,7 @@ Deno.test("ResponseDelay: a query that arrives while other answers wait is answe
   deepEqual(timesMs, [10, 10, 10]);
 });
 
-Deno.test("ResponseDelay: when 256 answers wait, all are sent; stop() drops the waiting answers", () => {
+Deno.test("ResponseDelay sends all answers as soon as 256 are waiting, and stop() drops any that remain", () => {
   const clock = new SimClock();
   const spread = new ResponseDelay(clock, new SeededRandom(1), () => 1000);
   let answered = 0;

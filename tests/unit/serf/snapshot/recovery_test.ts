@@ -35,7 +35,7 @@ function restart(content: string, { isFromImage = false, wallSkewMs = 0, hasKeyO
   };
 }
 
-Deno.test("The search covers live members first, the newest first, and never the node itself", () => {
+Deno.test("The search for missing members lists live ones before failed ones, newest first, and skips the local node", () => {
   const { missing, engine } = restart(
     alive("a", 1) + failed("x", 2) + alive("b", 3) + failed("y", 4) + alive("known", 5) +
       `${alive("former", 6)}# self: former\n${alive("old", 7)}# abandoned: old\n${alive("here", 99)}`,
@@ -53,7 +53,7 @@ Deno.test("A missing member is forgotten exactly reconnect_timeout after its fai
   equal(restart(saved()).missing(), "a");
 });
 
-Deno.test("A missing member expires after the longest timeout by tag, and with a key not at all", () => {
+Deno.test("A missing member is forgotten after the longest per-tag timeout, unless the cluster has a key or label", () => {
   for (const hasKeyOrLabel of [false, true]) {
     const { world, engine, recovery } = restart(failed("x", 2), { hasKeyOrLabel });
     engine.options.reconnectTimeoutByTag = [1, 2 * TIMEOUT_MS].map((timeoutMs) => ({ timeoutMs }));
@@ -74,7 +74,7 @@ Deno.test("A failed member stays in the snapshot while it is listed, even if the
   equal(restart(saved()).missing(), "listed");
 });
 
-Deno.test("Only a missing time, or one from an unset clock, is replaced at startup", () => {
+Deno.test("A failure time is replaced at startup only if it is missing, or was recorded before the clock was set", () => {
   const setMs = Date.UTC(2025, 0);
   const content = failed("zero", 1, 0) + failed("unset", 2, setMs - 1) + failed("set", 3, setMs) +
     failed("future", 4, 2 * SIM_EPOCH_MS) + "# failed: none 10.0.0.5:7946\n";
@@ -87,7 +87,7 @@ Deno.test("Only a missing time, or one from an unset clock, is replaced at start
   );
 });
 
-Deno.test("After a search was abandoned, live members get only the attempt at startup", () => {
+Deno.test("After the search is abandoned, members that were alive are tried only at startup", () => {
   const { recovery, missing, saved } = restart(alive("a", 1) + failed("x", 2));
   recovery.missing.abandon();
   recovery.missing.abandon();
@@ -113,7 +113,7 @@ Deno.test("The Lamport clocks continue after the times in the snapshot", () => {
   ok(engine.queryBuffer.record(3n, 1) !== "new", "the last query is not answered again");
 });
 
-Deno.test("Queries, event times and the membership clock are saved, and events list no members", () => {
+Deno.test("The snapshot saves all three Lamport clocks, and user events and queries add no other lines", () => {
   const { world, disk, engine, recovery } = restart("");
   for (const clock of [engine.queryClock, engine.eventClock, engine.memberClock]) clock.witness(5n);
   engine.queryBuffer.record(5n, 1);

@@ -63,7 +63,7 @@ Deno.test("Rejoiner, after its first join, also contacts up to three previous me
   equal(lines.some((line) => line.startsWith("WARN")), false);
 });
 
-Deno.test("Rejoiner tries each member once before it ends", () => {
+Deno.test("Rejoiner tries each member once before it gives up", () => {
   const { rejoiner, lines, tried, answer } = setUp(
     Array.from({ length: 20 }, (_, i) => i === 7 ? "me" : `n${i}`),
   );
@@ -117,7 +117,7 @@ Deno.test("Rejoiner logs nothing if the snapshot has no members", () => {
   deepEqual(lines, []);
 });
 
-Deno.test("Rejoiner settles at once if the snapshot has no other member", () => {
+Deno.test("Rejoiner calls back at once if the snapshot has no other member", () => {
   for (const names of [[], ["me"], ["me", "a"]]) {
     const { rejoiner } = setUp(names);
     let settled = 0;
@@ -126,7 +126,7 @@ Deno.test("Rejoiner settles at once if the snapshot has no other member", () => 
   }
 });
 
-Deno.test("Rejoiner settles at its first join, or when its last attempt has failed", () => {
+Deno.test("Rejoiner calls back after its first successful join, or when its last attempt has failed", () => {
   for (const isJoined of [true, false]) {
     const { clock, rejoiner, answer } = setUp(["a", "b"]);
     let settled = 0;
@@ -139,7 +139,7 @@ Deno.test("Rejoiner settles at its first join, or when its last attempt has fail
   }
 });
 
-Deno.test("Rejoiner.stop() ends the rejoin, also during an attempt", () => {
+Deno.test("Rejoiner.stop() cancels the rejoin, even during an attempt", () => {
   const { clock, rejoiner, lines, tried, answer } = setUp(["a", "b"]);
   rejoiner.start();
   rejoiner.stop();

@@ -78,12 +78,12 @@ Deno.test("replaySnapshot() continues after an empty first line, and after lines
   );
 });
 
-Deno.test("isSnapshot() accepts the start of an entry only where a crash can have cut it", () => {
+Deno.test("isSnapshot() accepts a partial entry only where a crash could have truncated it", () => {
   const texts = ["alive: x", "alive: x\0\n", "alive: x\n", "al\n", "alibi"];
   deepEqual(texts.map((text) => isSnapshot(encodeText(text))), [true, true, false, false, false]);
 });
 
-Deno.test("replaySnapshot() reports malformed lines with HashiCorp's texts, and continues", () => {
+Deno.test("replaySnapshot() reports malformed lines with HashiCorp's error messages, and continues", () => {
   const { alive, clocks, warnings } = replay(
     "alive: nospace\nalive: x 1.2.3.4:99999\nalive: x host:1\nalive: x 1.2.3.4:p\nclock: x\nclock: 7\nevent-clock: -1\n" +
       "query-clock: 99999999999999999999999\nbogus line\n\nclock:8\nalive: y 1.2.3.4:5\n",
@@ -144,7 +144,7 @@ Deno.test("replaySnapshot() ignores an incomplete last line and NULs, and report
   equal(replay("").isClean, true);
 });
 
-Deno.test("a compacted snapshot has the same state, with any names", () => {
+Deno.test("replaying a compacted snapshot restores the same state, for arbitrary member names", () => {
   const name = fc.uint8Array({ maxLength: 12 }).map((bytes) => String.fromCharCode(...bytes))
     .filter(isRecordable);
   const ip = fc.constantFrom("10.0.0.1", "fd00::7", "::", "255.255.255.255");

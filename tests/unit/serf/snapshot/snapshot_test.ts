@@ -88,7 +88,7 @@ class World {
   }
 }
 
-Deno.test("Snapshot records joins, leaves, failures and reaps of alive members, and no updates", () => {
+Deno.test("Snapshot records joins, leaves, failures and reaps, but not updates", () => {
   const world = new World().start();
   world.member("member-join", "a");
   world.member("member-join", "b c");
@@ -131,7 +131,7 @@ Deno.test("A compacted snapshot has only the latest entry of each member, and ma
   deepEqual(new World(appended).start().snapshot.state, world.snapshot.state);
 });
 
-Deno.test("Snapshot syncs its first entry at once, and later ones not", () => {
+Deno.test("Snapshot syncs to disk at once after the first join, but not after the next", () => {
   const world = new World().start();
   world.member("member-leave", "unknown");
   equal(world.disk.syncs, 0);
@@ -143,7 +143,7 @@ Deno.test("Snapshot syncs its first entry at once, and later ones not", () => {
   equal(world.disk.syncs, 1);
 });
 
-Deno.test("Snapshot records a member without a valid address only as not alive", () => {
+Deno.test("Snapshot writes only a not-alive line for a member with an invalid address", () => {
   const world = new World().start();
   const members = [{ name: "odd", ip: new Uint8Array(3), port: 7946 }];
   for (const type of ["member-join", "member-failed"]) world.snapshot.onMemberEvent({ type, members });
@@ -151,7 +151,7 @@ Deno.test("Snapshot records a member without a valid address only as not alive",
   equal(world.text, "not-alive: odd\n");
 });
 
-Deno.test("Snapshot changes no member after a leave, so -rejoin finds them all", () => {
+Deno.test("Snapshot keeps its member list unchanged after a leave, so that -rejoin finds every member", () => {
   const world = new World().start();
   world.member("member-join", "a", "b");
   world.snapshot.forget("unlisted");
@@ -184,7 +184,7 @@ Deno.test("Snapshot records the last Lamport times of events, queries and member
   );
 });
 
-Deno.test("Snapshot writes each line within 500 ms, and arms no timer when no lines wait", () => {
+Deno.test("Snapshot writes each line within 500 ms, and arms no timer when no lines are pending", () => {
   const world = new World().start();
   equal(world.process.armedCount, 0);
   world.member("member-join", "a");
@@ -385,7 +385,7 @@ Deno.test("Snapshot logs the malformed lines of a file at a bounded rate", () =>
   ok(world.lines.length >= 10 && world.lines.length <= 25, `${world.lines.length}`);
 });
 
-Deno.test("Snapshot does not change a file with other content, and does not log that content", () => {
+Deno.test("Snapshot neither changes a file that is not a snapshot, nor logs its content", () => {
   const files = {
     "keyring": '["secret"]',
     "keyring in lines": '[\n  "secret"\n]\n',
@@ -429,7 +429,7 @@ Deno.test("Snapshot closes a file above 64 MiB, and says that it is too long", (
   }
 });
 
-Deno.test("Snapshot uses an empty file, and one that a crash has cut or zeroed at any place", () => {
+Deno.test("Snapshot accepts an empty file, and a file that a crash truncated or zeroed at any offset", () => {
   const entries = ["alive: b 10.0.0.1:7946", "not-alive: b", "clock: 1", "event-clock: 1", "query-clock: 1"];
   const damaged = [...entries, "leave", "coordinate: {}", "# a comment"].flatMap((entry) =>
     Array.from(`${entry}\n`, (_, i) => [
