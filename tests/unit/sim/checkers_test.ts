@@ -66,7 +66,7 @@ Deno.test("Checker finds a suspect node without a suspicion timer", () => {
   );
 });
 
-Deno.test("Checker finds a running node that has itself as dead", () => {
+Deno.test("Checker finds a running node that lists itself as dead", () => {
   const cluster = memberlistCluster({ seed: 1, size: 2 });
   cluster.form();
   (cluster.node(0).memberlist.local as LocalNode).status = NodeStatus.dead;
@@ -141,7 +141,7 @@ Deno.test("Checker finds a node with status left that has not announced a leave"
   throws(() => cluster.checker!.checkAll(), /n1 has not announced a leave/);
 });
 
-Deno.test("SerfChecker finds a running node that does not have itself as alive", () => {
+Deno.test("SerfChecker finds a running node that does not list itself as alive", () => {
   const cluster = new SerfCluster({ seed: 1, size: 2 });
   cluster.form();
   const self: ListedMember = cluster.node(0).life.serf.localMember();

@@ -20,7 +20,7 @@ Deno.test("reachedMs() returns the time until a share of the members was reached
   throws(() => reachedMs(timesMs, 4, 0), { name: "AssertionError" });
 });
 
-Deno.test("Arrivals takes the first new event of each node, and counts from the given time", () => {
+Deno.test("Arrivals records when each node first receives the event, relative to the given start time", () => {
   const cluster = formed(1, 3);
   const [a, b] = [cluster.node(0), cluster.node(1)];
   a.record("message", "x");

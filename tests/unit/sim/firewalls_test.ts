@@ -3,7 +3,7 @@ import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import { ReplyFirewalls } from "../../../lib/sim/reply_firewalls.ts";
 import { SerfCluster } from "../../../lib/sim/serf_cluster.ts";
 
-Deno.test("ReplyFirewalls pass a datagram only if the host has begun, and until 30 s after the last one", () => {
+Deno.test("ReplyFirewalls admit datagrams only from peers that the host contacted first, until the link has been idle for 30 s", () => {
   const firewalls = new ReplyFirewalls();
   firewalls.protect(1);
   const passed = [
@@ -18,7 +18,7 @@ Deno.test("ReplyFirewalls pass a datagram only if the host has begun, and until 
   deepEqual(passed, [false, true, true, false, true, false, true]);
 });
 
-Deno.test("Faults.cut() of handshakes stops the TCP connections to a host, and not those that it opens", () => {
+Deno.test("CutKind.handshakes blocks a host's inbound TCP connections, but not its outbound ones", () => {
   const cluster = new SerfCluster({ seed: 1, size: 2 });
   cluster.startAll();
   const [a, b] = [cluster.node(0), cluster.node(1)];

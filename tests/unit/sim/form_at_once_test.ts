@@ -40,13 +40,13 @@ function knowledge(cluster: SerfCluster): string[] {
   });
 }
 
-Deno.test("SimCluster.formAtOnce() creates the state of a cluster that has joined", () => {
+Deno.test("SimCluster.formAtOnce() produces the same state as real joins", () => {
   const { atOnce, joined } = twoClusters(12);
   ok(atOnce.membersConverged(), atOnce.describe());
   deepEqual(knowledge(atOnce), knowledge(joined));
 });
 
-Deno.test("SimCluster.formAtOnce(): the cluster then behaves like one that has joined", () => {
+Deno.test("SimCluster.formAtOnce(): the cluster then behaves like one formed by real joins", () => {
   const { atOnce, joined } = twoClusters(12);
   for (const cluster of [atOnce, joined]) {
     cluster.clearEvents();

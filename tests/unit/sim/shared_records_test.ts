@@ -33,7 +33,7 @@ Deno.test("SharedRecordMap behaves like a Map, for any sequence of calls in seve
   }));
 });
 
-Deno.test("SharedRecordMap stores equal records once, except the one of the member that has the table", () => {
+Deno.test("SharedRecordMap shares equal records between members, except for a member's record of itself", () => {
   const shared = new SharedRecords<Row>();
   const [a, b, c] = ["a", "b", "c"].map((name) => new SharedRecordMap(shared, name));
   for (const map of [a!, b!, c!]) map.set("b", { name: "b", value: 1 });

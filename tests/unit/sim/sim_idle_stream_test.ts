@@ -39,7 +39,7 @@ function dial({ clock, a, b }: ReturnType<typeof heldPair>): string {
   return outcome.error?.kind ?? "reply";
 }
 
-Deno.test("SimProcess.kill() ends the held streams of the process, and the other side sees the end after the latency", () => {
+Deno.test("SimProcess.kill() closes the process's idle streams, and the peer notices after the network latency", () => {
   const { clock, network, a, b } = heldPair();
   b.process.kill();
   clock.runFor(9);
@@ -49,7 +49,7 @@ Deno.test("SimProcess.kill() ends the held streams of the process, and the other
   deepEqual([network.counters.streamsKeptOpen, network.counters.streamsEnded], [2, 1]);
 });
 
-Deno.test("held streams: a blocked process keeps its held streams, and sees the end of one only when it runs again", () => {
+Deno.test("idle streams: a blocked process keeps its streams open, and notices a close only when it resumes", () => {
   const { clock, a, b } = heldPair();
   b.process.blockFor(500);
   clock.runFor(400);
@@ -61,7 +61,7 @@ Deno.test("held streams: a blocked process keeps its held streams, and sees the 
   deepEqual(b.holder.ends, [true]);
 });
 
-Deno.test("held streams: after a short network fault the other side sees the end of a stream late, after a long one never", () => {
+Deno.test("idle streams: a peer notices a close once a short network outage ends, but never after a long outage", () => {
   for (const [cutMs, ends] of [[1_000, [false]], [300_000, []]] as const) {
     const { clock, network, a, b } = heldPair();
     network.faults.cut(b.host, a.host);
@@ -74,7 +74,7 @@ Deno.test("held streams: after a short network fault the other side sees the end
   }
 });
 
-Deno.test("held streams: a middlebox that forgets a stream can reset one side, both or none, and drops later segments", () => {
+Deno.test("idle streams: a middlebox that forgets a stream can reset one side, both or none, and drops later segments", () => {
   for (const [resets, ends] of [["none", [0, 0]], ["near", [1, 0]], ["both", [1, 1]]] as const) {
     const { clock, a, b } = heldPair();
     const [atOpener] = a.process.connections;
@@ -88,7 +88,7 @@ Deno.test("held streams: a middlebox that forgets a stream can reset one side, b
   }
 });
 
-Deno.test("LinkConditions.idleLimitMs: the network forgets a held stream after this time, if the limit still applies", () => {
+Deno.test("LinkConditions.idleLimitMs: the network forgets an idle stream after this time, if the limit still applies", () => {
   const conditions = { idleLimitMs: 60_000, idleResets: "both" } as const;
   const { clock, a, b } = heldPair(conditions);
   clock.runFor(59_900);
@@ -101,7 +101,7 @@ Deno.test("LinkConditions.idleLimitMs: the network forgets a held stream after t
   deepEqual([spared.a.holder.ends, spared.network.counters.streamsForgotten], [[], 0]);
 });
 
-Deno.test("CutKind.connections refuses new connections from one host or from all, and nothing else", () => {
+Deno.test("CutKind.connections refuses new connections from one host or from all, but leaves datagrams and open streams alone", () => {
   const pair = heldPair();
   const { clock, network: { faults }, a, b } = pair;
   faults.cut("10.0.0.9:7946", b.host, CutKind.connections);
@@ -125,7 +125,7 @@ Deno.test("CutKind.connections refuses new connections from one host or from all
   deepEqual(a.holder.ends, [true]);
 });
 
-Deno.test("SimNode.crashWithNetwork() refuses packets for 20 ms, then drops them until the next life", () => {
+Deno.test("SimNode.crashWithNetwork() refuses connections at first, and then lets them time out until the node restarts", () => {
   const cluster = new SimCluster<MemberlistLife>(
     { seed: 1, size: 2 },
     (node, ports) => new MemberlistLife(node, ports, {}),
@@ -152,7 +152,7 @@ Deno.test("SimNode.crashWithNetwork() refuses packets for 20 ms, then drops them
   equal(dialVictim(), undefined, "a life that begins within the 20 ms keeps its network");
 });
 
-Deno.test("held streams have the same trace for the same seed", () => {
+Deno.test("idle streams have the same trace for the same seed", () => {
   const run = (seed: number) => {
     const { clock, trace, a } = heldPair({ jitterMs: 5, lossRatio: 0.3 }, seed);
     a.process.kill();

@@ -119,7 +119,7 @@ Deno.test("SimNetwork: the same packets are lost, whatever the probabilities of 
   );
 });
 
-Deno.test("Faults.cut() stops one direction and one kind of traffic, and heal() ends this", () => {
+Deno.test("Faults.cut() blocks one kind of traffic in one direction, until heal() is called", () => {
   const { clock, network, a, b } = world();
   network.faults.cut(a.text, b.text, CutKind.datagrams);
   a.transport.sendPacket(b.address, PACKET);
@@ -207,7 +207,7 @@ Deno.test("SimProcess.delayPacketsFor() delays sent and received packets, not ti
   equal(process.packetDelayMs, 0);
 });
 
-Deno.test("SimProcess.kill() ends timers, packets and open exchanges", () => {
+Deno.test("SimProcess.kill() cancels the process's timers and open exchanges, and drops its packets", () => {
   const { clock, network, a, b } = world();
   const fired: string[] = [];
   b.transport.process.arm(new Timer(() => fired.push("timer")), 20);
@@ -244,7 +244,7 @@ Deno.test("SimProcess.busyMs delays the next packet or timer", () => {
   deepEqual(b.sink.packets.map((text) => text.split("@")[1]), ["1", "11", "21"]);
 });
 
-Deno.test("SimNetwork.attach() refuses an address in use until its owner has ended", () => {
+Deno.test("SimNetwork.attach() refuses an address in use until its owner has exited", () => {
   const { network, a } = world();
   throws(() => network.attach(a.address), /address already in use/);
   a.transport.process.kill();
@@ -393,7 +393,7 @@ Deno.test("SimTransport ends its oldest exchanges when too many are open", () =>
   deepEqual(kinds, outcomes.map((_, i) => i < 6 ? "local" : "reply"));
 });
 
-Deno.test("SimTransport drops the datagrams after the first 512 of one moment", () => {
+Deno.test("SimTransport delivers at most 512 of the datagrams that are sent at the same instant", () => {
   const { clock, a, b } = world();
   for (const expected of [512, 1_024]) {
     sendMany(a.transport, b.address, 600);

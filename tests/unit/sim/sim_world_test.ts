@@ -33,7 +33,7 @@ Deno.test("TraceHash depends on every value, its order and the lengths", () => {
   ok(digests.every((text) => /^[0-9a-f]{16}$/.test(text)));
 });
 
-Deno.test("TraceHash.digest() does not end the hash", () => {
+Deno.test("TraceHash accepts more values after digest()", () => {
   const trace = new TraceHash();
   trace.int(1);
   const before = trace.digest();
@@ -42,7 +42,7 @@ Deno.test("TraceHash.digest() does not end the hash", () => {
   notEqual(trace.digest(), before);
 });
 
-Deno.test("Faults names the condition that is out of range and keeps the others", () => {
+Deno.test("Faults rejects an out-of-range setting with an error that names it, and keeps the previous settings", () => {
   const faults = new Faults();
   faults.setEverywhere({ lossRatio: 0.5 });
   throws(() => faults.setEverywhere({ lossRatio: 1.5 }), { name: "OptionError", option: "lossRatio" });
@@ -50,7 +50,7 @@ Deno.test("Faults names the condition that is out of range and keeps the others"
   equal(faults.conditions(faults.indexOf("a"), faults.indexOf("b")).lossRatio, 0.5);
 });
 
-Deno.test("Faults.setLink() is for one direction, until clearLink()", () => {
+Deno.test("Faults.setLink() affects only one direction, and clearLink() undoes it", () => {
   const faults = new Faults();
   const [a, b] = [faults.indexOf("a"), faults.indexOf("b")];
   faults.setLink("a", "b", { latencyMs: 50 });
@@ -109,7 +109,7 @@ Deno.test("SimNode: each start after a crash has a new process, and the events o
   equal(node.countEvents("join", "n0"), 2);
 });
 
-Deno.test("SimCluster.describe() lists which nodes have a wrong status of other nodes", () => {
+Deno.test("SimCluster.describe() lists the nodes that are wrong about another node's status", () => {
   const cluster = memberlistCluster({ seed: 1, size: 3 });
   cluster.form();
   equal(cluster.describe(), "all see the truth");
@@ -117,7 +117,7 @@ Deno.test("SimCluster.describe() lists which nodes have a wrong status of other 
   equal(cluster.describe(), "n0 sees n2 alive (1 wrong); n1 sees n2 alive (1 wrong)");
 });
 
-Deno.test("SimClock fires datagrams and other timers in one order: by deadline, then by arming", () => {
+Deno.test("SimClock fires datagrams and other timers by deadline, and breaks ties in the order they were armed", () => {
   const clock = new SimClock();
   const fired: string[] = [];
   const timer = (name: string) => new Timer(() => fired.push(name));

@@ -119,14 +119,14 @@ Deno.test("Trial: restarted members are not false positives", () => {
   equal(report.falsePositives.all, 0);
 });
 
-Deno.test("describeReach() returns the time until each share was reached, or null", () => {
+Deno.test("describeReach() returns the time to reach each percentile of members, or null if it was never reached", () => {
   const times = Array.from({ length: 99 }, (_, i) => i + 1);
   const { p50, p99, p9999, all, reached, members } = describeReach(5, 100, times);
   deepEqual([p50, p99, p9999, all, reached, members], [50, 99, null, null, 99, 100]);
   deepEqual(describeReach(0, 0, []).all, null);
 });
 
-Deno.test("describeReach() reduces the points of the curve and keeps the last one", () => {
+Deno.test("describeReach() downsamples the curve, and keeps its last point", () => {
   const { curve } = describeReach(0, 5_000, Array.from({ length: 5_000 }, (_, i) => i * 2));
   ok(curve.length <= 201 && curve.length >= 190, `${curve.length}`);
   deepEqual(curve.at(-1), [9_998, 5_000]);
