@@ -109,7 +109,7 @@ Deno.test("MsgpackWriter.string() counts bytes, not characters", () => {
   equal(written((writer) => writer.string("x\udcff\udc80y")), "a478ff8079");
 });
 
-Deno.test("MsgpackWriter uses container headers for up to 15 entries, then of 16 bits, then of 32", () => {
+Deno.test("MsgpackWriter picks the shortest header for a map or array: a 4-bit, 16-bit or 32-bit count", () => {
   equal(written((writer) => writer.mapHeader(15).mapHeader(16).mapHeader(65536)), "8fde0010df00010000");
   equal(
     written((writer) => writer.arrayHeader(15).arrayHeader(512).arrayHeader(65536)),
@@ -117,7 +117,7 @@ Deno.test("MsgpackWriter uses container headers for up to 15 entries, then of 16
   );
 });
 
-Deno.test("MsgpackWriter.view() is borrowed and copy() is not; truncate() removes the end", () => {
+Deno.test("MsgpackWriter.view() shares the writer's buffer, copy() does not, and truncate() drops trailing bytes", () => {
   const writer = new MsgpackWriter();
   writer.byte(8).string("abc");
   const view = writer.view();

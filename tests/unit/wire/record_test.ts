@@ -78,7 +78,7 @@ Deno.test("record() refuses values of another type and values outside of their r
   }
 });
 
-Deno.test("single() describes a struct with one field by the value of that field", () => {
+Deno.test("single() encodes a bare value as a struct with one field, and decodes it again", () => {
   const name = codec.single("Name", codec.text);
   deepEqual(encode(name, "a"), encode(codec.record({ name: ["Name", codec.text] }), { name: "a" }));
   equal(decode(name, encode(name, "a")), "a");

@@ -61,7 +61,7 @@ Deno.test("encodeText() replaces a lone surrogate that does not represent a byte
   equal(toHex(encodeText("\udc7f\udd00")), "efbfbdefbfbd");
 });
 
-Deno.test("decodeText() never returns another text's interned string", () => {
+Deno.test("decodeText() returns the right string even when its cache of interned strings overflows", () => {
   // More names than the table has slots, so that the table grows and names displace each other.
   for (let round = 0; round < 2; round++) {
     for (let i = 0; i < 10_000; i++) {

@@ -26,11 +26,11 @@ function bodies(): Map<string, { body: Uint8Array; decode: Decoder }> {
 
 const ALL = bodies();
 
-Deno.test("truncation: there are captured messages of 14 types", () =>
+Deno.test("truncation: the captured samples cover 14 message types", () =>
   equal(ALL.size, 14, [...ALL.keys()].join()));
 
 for (const [name, { body, decode }] of ALL) {
-  Deno.test(`${name}: the decoder refuses a message that is cut at any offset`, () => {
+  Deno.test(`${name}: the decoder refuses a message that is truncated at any offset`, () => {
     // The first byte is for decoders that read the type byte. After a cut, the rest of the message stays in the buffer.
     const buffer = new Uint8Array(body.length + 1);
     buffer.set(body, 1);
