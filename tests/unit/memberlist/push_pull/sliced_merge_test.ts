@@ -170,5 +170,6 @@ Deno.test("push/pull: after a change of the primary key, no older reply is reuse
   ask();
   keyring.use(after);
   keyring.remove(before);
-  framesOf(new Keyring([after])).decode(ask(), "reply");
+  const reply = framesOf(new Keyring([after])).decode(ask(), "reply");
+  equal(new PushPullMessage(reply).userState.length, 100_000);
 });
