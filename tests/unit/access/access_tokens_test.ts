@@ -14,7 +14,7 @@ Deno.test("AccessTokens.find() returns the token that a client sent", () => {
   equal(tokens.initial, undefined);
 });
 
-Deno.test("AccessTokens: without a configured token, every client has the role admin", () => {
+Deno.test("AccessTokens: without a configured token, every client has the admin role", () => {
   const tokens = new AccessTokens([]);
   equal(tokens.initial?.role, "admin");
   equal(tokens.find(""), tokens.initial);

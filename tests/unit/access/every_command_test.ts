@@ -49,7 +49,7 @@ Deno.test("every RPC command reaches its handler only with its role or a higher 
   }
 });
 
-Deno.test("a request that stops a rollout needs the role write, and the refusal says how to get it", () => {
+Deno.test("a request that stops a rollout needs the write role, and the refusal says how to get it", () => {
   const stop = request("rollout-progress", 3, (writer) => void writer.mapHeader(1).string("Stop").bool(true));
   match(
     outcome("guest", "rollout-progress", stop),
@@ -59,7 +59,7 @@ Deno.test("a request that stops a rollout needs the role write, and the refusal 
   equal(outcome("write", "rollout-progress", stop), "handled");
 });
 
-Deno.test("guests cannot push a client with a token out of a full server, nor a new client", async () => {
+Deno.test("when the RPC server is full, guests evict neither a client with a token nor one that has just connected", async () => {
   const listener = new FakeListener();
   const server = new RpcServer(new FakeBackend(), new FakeClock(), listener, {
     access: issued(),
@@ -100,7 +100,7 @@ Deno.test("every HTTP route lets all roles read, and only write and admin send",
   });
 });
 
-Deno.test("the header Host is checked for a guest, and not for a client with a token", async () => {
+Deno.test("the Host header is checked for guests, but not for clients with a token", async () => {
   await withServer({ access: issued() }, async ({ port }) => {
     equal((await send(port, "GET /v1/members", { Host: "other.example" })).status, 403);
     equal(
@@ -110,7 +110,7 @@ Deno.test("the header Host is checked for a guest, and not for a client with a t
   });
 });
 
-Deno.test("issued tokens outlast a reload, and configured ones leave no guests", () => {
+Deno.test("a reload that configures a token keeps the issued tokens valid, and ends guest access", () => {
   const access = issued();
   access.replace(AccessTokens.of("configured"));
   deepEqual(["", "configured", "write"].map((sent) => access.find(sent)?.role), [
@@ -120,7 +120,7 @@ Deno.test("issued tokens outlast a reload, and configured ones leave no guests",
   ]);
 });
 
-Deno.test("the HTTP streams of guests cannot push out that of a client with a token", async () => {
+Deno.test("guests that open too many HTTP streams do not evict the stream of a client with a token", async () => {
   await withServer({ access: issued() }, async ({ url }, source) => {
     const open = (headers = {}) => fetch(`${url}/v1/events`, { headers });
     const events = eventsOf(await open({ authorization: "Bearer read" }));

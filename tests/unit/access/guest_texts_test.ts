@@ -97,7 +97,7 @@ async function guestReplies(): Promise<Map<string, Schema | undefined>> {
   return replies;
 }
 
-Deno.test("each text that a guest can read is known to be harmless", async () => {
+Deno.test("every text field that a guest can read is on the list of harmless fields", async () => {
   const unlisted: string[] = [];
   const undescribed: string[] = [];
   for (const [name, schema] of await guestReplies()) {

@@ -3,7 +3,7 @@ import { warnIfOpen } from "../../../lib/access/open_server_warning.ts";
 import { deepEqual } from "../../support/assert.ts";
 import { RecordingLogger } from "../../support/recording_logger.ts";
 
-Deno.test("the warning about a server that needs no token says what other hosts can do, which is less with token_dir", () => {
+Deno.test("the warning about a server without a token says what other hosts can do: with token_dir, only read", () => {
   const withTokenDir = AccessTokens.of("");
   withTokenDir.issue([{ name: "admin.token", role: "admin", token: "issued" }]);
   const logger = new RecordingLogger();

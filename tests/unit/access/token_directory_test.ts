@@ -44,7 +44,7 @@ async function startingAgent({ acceptsItsTokens = true } = {}) {
   };
 }
 
-Deno.test("a found token goes only to the address of the agent that wrote it", async () => {
+Deno.test("a client sends a token from token_dir only to the address of the agent that wrote it", async () => {
   const agent = await startingAgent();
   await agent.start();
   equal(await agent.logsInWithToken(), true);
@@ -79,7 +79,7 @@ Deno.test("the files of a killed agent do not lock clients out of the next one",
   equal(await agent.logsInWithToken(), false);
 });
 
-Deno.test("a client does not send a file that is no token", async () => {
+Deno.test("a client does not send the contents of a token file that holds something other than a token", async () => {
   const agent = await startingAgent();
   await agent.start();
   agent.platform.files.set("/run/serf/admin.token", "root:hash:19000::::::\n");
@@ -104,7 +104,7 @@ Deno.test("an agent replaces the files of an earlier one, but not a user's file 
   }
 });
 
-Deno.test("a reload can neither remove token_dir, nor put it in the place of the last token", () => {
+Deno.test("a reload is refused if it removes token_dir without adding a token, or replaces the last token with token_dir", () => {
   const settings = (options: object) => readSettings(options, new FakePlatform(), () => {});
   const restricted = settings({ tokenDir: "/run/serf" });
   checkLosses(restricted, restricted);

@@ -8,7 +8,7 @@ import {
 import type { Files } from "../../../lib/platform/platform.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 
-Deno.test("A socket with the same name in another directory is not the address that a token belongs to", () => {
+Deno.test("A relative socket path is made absolute before it is compared with a token's address", () => {
   const seenFrom = (directory, address) =>
     comparableAddress(address, { files: { absolutePath: (path) => resolve(directory, path) } });
   equal(seenFrom("/run/serf", "unix:rpc.sock"), "unix:/run/serf/rpc.sock");
