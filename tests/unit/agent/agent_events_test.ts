@@ -74,7 +74,7 @@ Deno.test("Agent.userEvent() reaches all members; a coalesced event is delivered
   stop();
 });
 
-Deno.test("a flood of requests is logged line by line only at the level debug", async () => {
+Deno.test("a flood of requests is logged line by line only at the debug level", async () => {
   for (const [level, count] of [[LogLevel.info, 1_000], [LogLevel.debug, 1_500]] as const) {
     const { agent, lines, logger } = await create(A);
     logger.level = level;

@@ -165,7 +165,7 @@ Deno.test("Agent.create() restores tags and keys from their files", async () => 
   agent.shutdown();
 });
 
-Deno.test("Agent.join() contacts other agents, also with a 24-byte key", async () => {
+Deno.test("Agent.join() contacts other agents, even with a 24-byte key", async () => {
   for (const encryptKey of ["", KEY24]) {
     const network = new SimNetwork(new SimClock(), 1);
     const a = await create({ ...A, encryptKey }, { network });
@@ -331,7 +331,7 @@ Deno.test("Agent.setTags() first deletes tags, then sets others; if the tags fil
   agent.shutdown();
 });
 
-Deno.test("Agent.setTags() keeps the other tags, also those that protocol 2 does not send", async () => {
+Deno.test("Agent.setTags() keeps the other tags, including those that protocol 2 does not send", async () => {
   for (const protocol of [5, 2]) {
     const { agent, platform } = await create({
       ...A,
@@ -438,7 +438,7 @@ Deno.test("Agent.shutdown() stops everything, and is idempotent", async () => {
   again.agent.shutdown();
 });
 
-Deno.test("Agent.shutdown() logs its end as the last line, also when it interrupts a join", async () => {
+Deno.test("Agent.shutdown() logs its completion last, even if it interrupts a join", async () => {
   const { agent, platform, lines } = await create(A);
   const joining = agent.join(["10.9.9.9"], false);
   joining.catch(() => {});
@@ -457,7 +457,7 @@ Deno.test("Agent: a shutdown drops events that are being coalesced", async () =>
   ok(!lines.some((line) => line.includes("Received event")));
 });
 
-Deno.test("an agent reports the host name in advertise, but not an IP address", async () => {
+Deno.test("an agent's report includes the advertise option if it is a host name, but not if it is an IP address", async () => {
   const names = {
     "a.test": "a.test",
     "a.test:8000": "a.test",

@@ -68,7 +68,7 @@ const FLOODS: Readonly<Record<string, Forge>> = {
     if (i % 2 === 0) alive(writer, node, 1, ipOf(i >> 1));
     else accuse(writer, MessageType.dead, 1, node, "other");
   },
-  "members that join and whose process ends": (writer, i) => {
+  "members that join and whose process exits": (writer, i) => {
     const node = `node-${i >> 1}`;
     if (i % 2 === 0) alive(writer, node, 1, ipOf(i >> 1));
     else accuse(writer, MessageType.dead, 1, node, "other", true);
@@ -77,11 +77,13 @@ const FLOODS: Readonly<Record<string, Forge>> = {
     if (i % 2 === 0) alive(writer, "flapping", i, ipOf(1));
     else accuse(writer, MessageType.dead, i, "flapping", "flapping");
   },
-  "one member with ever new tags": (writer, i) => alive(writer, "updating", i + 1, ipOf(1), `\xff${i}`),
+  "one member whose tags keep changing": (writer, i) => alive(writer, "updating", i + 1, ipOf(1), `\xff${i}`),
   "two members with one name": (writer, i) => alive(writer, "twins", i + 1, ipOf(i)),
   "another member with our name": (writer, i) => alive(writer, "target", i + 1, ipOf(i)),
-  "suspicions of us": (writer, i) => accuse(writer, MessageType.suspect, i + 1, "target", `node-${i}`),
-  "deaths of ours": (writer, i) => accuse(writer, MessageType.dead, i + 1, "target", `node-${i}`),
+  "claims that this agent is suspect": (writer, i) =>
+    accuse(writer, MessageType.suspect, i + 1, "target", `node-${i}`),
+  "claims that this agent is dead": (writer, i) =>
+    accuse(writer, MessageType.dead, i + 1, "target", `node-${i}`),
   "user events": (writer, i) => {
     const event = { lTime: BigInt(i + 1), name: `event-${i}`, payload: null, coalesce: i % 2 === 0 };
     encodeUserEvent(writer.byte(MessageType.user), event);
@@ -93,9 +95,9 @@ const FLOODS: Readonly<Record<string, Forge>> = {
   "queries": (writer, i) => query(writer, i, `query-${i}`),
   "queries about keys": (writer, i) =>
     query(writer, i, i % 2 === 0 ? "_serf_install-key" : "_serf_list-keys"),
-  "queries about names": (writer, i) => query(writer, i, "_serf_conflict"),
-  "queries that do not exist": (writer, i) => query(writer, i, `_serf_${i}`),
-  "answers to no query": (writer, i) => {
+  "queries about name conflicts": (writer, i) => query(writer, i, "_serf_conflict"),
+  "queries with unknown internal names": (writer, i) => query(writer, i, `_serf_${i}`),
+  "responses to unknown queries": (writer, i) => {
     const response = { lTime: BigInt(i), id: i, from: `node-${i}`, flags: 0, payload: null };
     encodeQueryResponse(writer.byte(MessageType.user), response);
   },
@@ -122,9 +124,9 @@ const FLOODS: Readonly<Record<string, Forge>> = {
     const source = { sourceAddr: ipOf(i), sourcePort: 7946, sourceNode: `node-${i}` };
     encodePing(writer, { ...createPing(), seqNo: i, node: `node-${i}`, ...source });
   },
-  "messages of no type": (writer, i) => writer.byte(20 + i % 200).byte(i & 255),
-  "messages of no type for Serf": (writer, i) => writer.byte(MessageType.user).byte(20 + i % 200),
-  "messages that end early": (writer, i) => writer.byte(i % 14).byte(0x86).byte(0xa4),
+  "messages of an unknown type": (writer, i) => writer.byte(20 + i % 200).byte(i & 255),
+  "Serf messages of an unknown type": (writer, i) => writer.byte(MessageType.user).byte(20 + i % 200),
+  "truncated messages": (writer, i) => writer.byte(i % 14).byte(0x86).byte(0xa4),
 };
 
 /** The floods that take seconds each. */
@@ -132,7 +134,7 @@ const SLOW_FLOODS = /^members that join|^queries ./;
 
 for (const [what, forge] of Object.entries(FLOODS)) {
   const test = SLOW_FLOODS.test(what) ? longTest : Deno.test;
-  test(`log: ${MESSAGES} messages leave a small log: ${what}`, async () => {
+  test(`log: ${MESSAGES} messages cause little log output: ${what}`, async () => {
     const bytes = await loggedBytes(forge);
     ok(bytes < BYTES_MAX, `${bytes} bytes`);
   });

@@ -125,7 +125,7 @@ Deno.test("losses: all series exist before the first loss", async () => {
   deepEqual([(await a.metrics()).length, await a.raised()], [7, []]);
 });
 
-Deno.test("losses: missed events are in metrics, history and findings, until they arrive late", async () => {
+Deno.test("losses: missed events appear in metrics, history and findings, and the finding clears when they arrive late", async () => {
   const world = await cluster();
   const { a, c, run, faults } = world;
   await missTwo(world);
@@ -149,7 +149,7 @@ Deno.test("losses: missed events are in metrics, history and findings, until the
   });
 });
 
-Deno.test("losses: a Client sees the gap of its agent, and other RPC clients see no new record", async () => {
+Deno.test("losses: when an agent misses events, only RPC clients that asked for gaps get a gap record", async () => {
   const world = await cluster();
   const { c } = world;
   const seen = await c.follow();
@@ -160,7 +160,7 @@ Deno.test("losses: a Client sees the gap of its agent, and other RPC clients see
   deepEqual([seen, plain, named, members], [["gap", "after"], ["user"], ["gap"], []]);
 });
 
-Deno.test("losses: a Client that reads too slowly sees each gap at its place, and the agent counts the events", async () => {
+Deno.test("losses: a slow Client sees a gap wherever events were dropped, and the agent counts those events", async () => {
   const { a, c, run } = await cluster();
   const seen = await c.follow();
   const plain = await c.followPlainly("user");
@@ -223,7 +223,7 @@ Deno.test("losses: dropped runs of a handler are counted by sender", async () =>
   );
 });
 
-Deno.test("losses: runs that the end of an agent drops are in its history after the restart", async () => {
+Deno.test("losses: handler runs that were dropped at shutdown appear in the history after a restart", async () => {
   const { a, c, run } = await cluster({ event_handlers: ["user=deploy.sh"] });
   a.send("deploy", 4);
   await run(1_000);
@@ -234,7 +234,7 @@ Deno.test("losses: runs that the end of an agent drops are in its history after 
   ]);
 });
 
-Deno.test("losses: a thousand senders get few labels and few entries of the history", async () => {
+Deno.test("losses: losses from a thousand senders create a bounded number of metric labels and history entries", async () => {
   const { c } = await cluster();
   for (let i = 0; i < 1_000; i++) c.agent.serf.events.onGap({ sender: `n${i}`, log: i, count: 2 });
   c.agent.serf.events.onLate("n999", 1);

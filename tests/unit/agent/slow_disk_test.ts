@@ -17,7 +17,7 @@ async function create(flags: CommandLine) {
   return { agent, platform, lines };
 }
 
-Deno.test("Changes of tags wait for the disk in order, and more than 64 are refused", async () => {
+Deno.test("Tag changes queue in order behind a stalled disk, and are refused once 64 are waiting", async () => {
   const { agent, platform } = await create({ tagsFile: "/t" });
   const { promise, resolve } = Promise.withResolvers<void>();
   platform.files.stall = promise;
@@ -33,7 +33,7 @@ Deno.test("Changes of tags wait for the disk in order, and more than 64 are refu
   agent.shutdown();
 });
 
-Deno.test("An agent logs a slow snapshot once, remembers it, and waits 5 s for it at its end", async () => {
+Deno.test("An agent logs a stalled snapshot write once, reports it, and warns if it shuts down during one", async () => {
   const { agent, platform, lines } = await create({ snapshotPath: "/s" });
   const disk = platform.disks.get("/s")!;
   const slow = () => agent.reporter.report().slowWrites;

@@ -88,7 +88,7 @@ const OTHER_FAULTS: readonly (readonly [json: string, message: string])[] = [
   ['{"tombstone_timeout":"1x"}', 'time: unknown unit "x" in duration "1x"'],
 ];
 
-Deno.test("decodeConfig() reports wrong keys and types as HashiCorp's agent", () => {
+Deno.test("decodeConfig() reports wrong keys and types as HashiCorp's agent does", () => {
   for (const [json, complaints] of DECODING) {
     const message = `${complaints.length} error(s) decoding:\n\n${complaints.join("\n")}`;
     throws(() => decodeConfig(json), { message }, json);
@@ -210,7 +210,7 @@ Deno.test("readConfigPaths() does not read files of other programs in a director
   });
 });
 
-Deno.test("readConfigPaths() names a configuration that it does not read because of its name, as 'serf validate' does", async () => {
+Deno.test("readConfigPaths() and 'serf validate' give the same warning when a config file is skipped because of its name", async () => {
   const rename = "not read, because its name must end in .json or .serf, in lowercase. Rename the file";
   const cases: readonly (readonly [files: Record<string, string>, warnings: string[]])[] = [
     [{ "/d/serf.conf": "{}" }, ["/d: has no *.json or *.serf file"]],
@@ -250,7 +250,7 @@ Deno.test("readConfigPaths() reads each file once, because it can be a pipe", ()
 
 const REMEDY = "Remove this text, or move it into the object";
 
-Deno.test("readConfigPaths() refuses a file if it would drop a secret or a protection", () => {
+Deno.test("readConfigPaths() rejects a file in which a key or token setting would be ignored", () => {
   const cases: readonly (readonly [json: string, refusal: string])[] = [
     [
       '{"node_name":"a"},"encrypt_key":"SECRET"}',
@@ -284,7 +284,7 @@ Deno.test("readConfigPaths() refuses a file if it would drop a secret or a prote
   }
 });
 
-Deno.test("readConfigPaths() warns of other text without effect", () => {
+Deno.test("readConfigPaths() only warns about ignored text if no key or token is lost", () => {
   const cases: readonly (readonly [json: string, warning: string])[] = [
     [
       '{"node_name":"a"}}',

@@ -97,7 +97,7 @@ Deno.test("resolveConfig() reports errors in HashiCorp's words and order", async
   }
 });
 
-Deno.test("readSettings() does not validate syslog and collectors of metrics", () => {
+Deno.test("readSettings() does not validate the options for syslog and metrics collectors", () => {
   const files = {
     "/c": '{"enable_syslog":true,"syslog_facility":"cron","statsite_addr":"x:1","statsd_addr":"foo"}',
   };
@@ -156,13 +156,13 @@ Deno.test("readSettings() lists the handlers of the files before those of the fl
   deepEqual(settings.eventHandlers.map(({ script }) => script), ["one", "two", "three"]);
 });
 
-Deno.test("readSettings(): an empty address counts as not given, as after -join=$PEER without this variable", () => {
+Deno.test("readSettings() ignores an empty join address, as from -join=$PEER with PEER unset", () => {
   const files = { "/c": '{"retry_join":["","b"]}' };
   const { settings } = read({ configPaths: ["/c"], startJoin: [""], retryJoin: [" "] }, { files });
   deepEqual([settings.startJoin, settings.retryJoin], [[], ["b"]]);
 });
 
-Deno.test("readSettings() keeps the order of reconnect_timeout_by_tag, and names an entry with a fault", () => {
+Deno.test("readSettings() keeps the order of reconnect_timeout_by_tag, and names an invalid entry", () => {
   const settingsOf = (...files: string[]) => {
     const texts = files.map((json, i) => [`/${i}`, `{"reconnect_timeout_by_tag":${json}}`] as const);
     return read({ configPaths: texts.map(([path]) => path) }, { files: Object.fromEntries(texts) }).settings;

@@ -15,7 +15,7 @@ async function start(flags, interfaces = [PUBLIC, BRIDGE]) {
 const warningsOf = (host) => host.log.filter((line) => line.includes("bridge"));
 const remarksOf = async (host) => (await ended(host, host.agent.diagnose(false))).remarks ?? [];
 
-Deno.test("an agent that chooses a bridge for containers keeps it, and warns", async () => {
+Deno.test("an agent that picks the address of a container bridge by itself uses it, but logs a warning", async () => {
   const host = await start({});
   equal(host.agent.serf.memberlist.local.address.host, BRIDGE.host);
   match(
@@ -27,7 +27,7 @@ Deno.test("an agent that chooses a bridge for containers keeps it, and warns", a
   deepEqual(warningsOf(await start({}, [PUBLIC, { ...BRIDGE, interfaceName: "br0" }])), []);
 });
 
-Deno.test("the doctor notes an agent that advertises a bridge for containers, as long as it is alone", async () => {
+Deno.test("the doctor remarks on an agent that advertises a container bridge, but only while that agent is alone", async () => {
   const host = await start({ bind: BRIDGE.host });
   const [{ code, text }] = await remarksOf(host);
   equal(code, "bridge-advertised");
@@ -39,7 +39,7 @@ Deno.test("the doctor notes an agent that advertises a bridge for containers, as
   deepEqual(await remarksOf(await start({ bind: PUBLIC.host })), []);
 });
 
-Deno.test("a member of the library warns of such a bridge too", async () => {
+Deno.test("a library member warns when it picks the address of a container bridge", async () => {
   const world = new World("Member");
   world.platform.interfaces = () => [PUBLIC, BRIDGE];
   await world.start("a", { bind: "0.0.0.0" });

@@ -2,7 +2,7 @@ import { equal, match, throws } from "../../../support/assert.ts";
 import { readSettings } from "../../../../lib/agent/config/config_validate.ts";
 import { FakePlatform } from "../../../support/fakes/platform.ts";
 
-Deno.test("readSettings() refuses one file for the history and the snapshot, which would destroy each other", () => {
+Deno.test("readSettings() rejects a history_path that is the same file as snapshot_path", () => {
   const read = (historyPath: string, snapshotPath: string) =>
     readSettings({ historyPath, snapshotPath }, new FakePlatform({}), () => {});
   throws(() => read("s", "/s"), /^ConfigError: history_path and snapshot_path must be different files$/);

@@ -122,7 +122,7 @@ Deno.test("findHandlerMistake() finds a space at the start or end of an event or
   equal(mistake({ events: ["user:my event"], tags: { role: "web" } }), undefined);
 });
 
-Deno.test("one text in 'events' can have several filters, as a handler that is a string", () => {
+Deno.test("an entry in 'events' can list several comma-separated filters, as a string handler can", () => {
   const filters = (...events: string[]) => parseEventHandler({ command: "x", events }).filters;
   for (const text of ["user:deploy,user:stop", "member-join,member-leave", "query:load,user"]) {
     deepEqual(filters(text), parseEventHandler(`${text}=x`).filters, text);
@@ -134,7 +134,7 @@ Deno.test("one text in 'events' can have several filters, as a handler that is a
   throws(() => filters(""), /unknown event/);
 });
 
-Deno.test("findHandlerMistake() finds a list of events that counts as one name", () => {
+Deno.test("findHandlerMistake() reports a list of events that would be read as a single event name", () => {
   const text = (name: string) =>
     `'${name}' is treated as a single event name. To list several events, write user:a,user:b without spaces`;
   for (const name of ["a,b", "a, user:b", "a,user:b,"]) {
@@ -146,7 +146,7 @@ Deno.test("findHandlerMistake() finds a list of events that counts as one name",
   }
 });
 
-Deno.test("a handler with 'files' names its events, and is for each host", () => {
+Deno.test("a handler with 'files' must list only named user events, and cannot set 'once'", () => {
   const parse = (keys) => () => parseEventHandler({ command: "x", files: true, ...keys });
   throws(parse({}), /'files' needs 'events' to list only named user events/);
   throws(

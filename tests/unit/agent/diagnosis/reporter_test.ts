@@ -4,7 +4,7 @@ import { diagnose } from "../../../../lib/doctor/diagnose.ts";
 import { Reporter } from "../../../../lib/agent/diagnosis/reporter.ts";
 import { SerfCluster } from "../../../../lib/sim/serf_cluster.ts";
 
-Deno.test("Reporter has the right age of each event after the wall clock was set back", () => {
+Deno.test("Reporter reports the right age of each event after the wall clock was set back", () => {
   const cluster = new SerfCluster({ seed: 1, size: 1 }, () => ({ remembers: true }));
   cluster.formAtOnce();
   const { clock } = cluster.world;
@@ -49,7 +49,7 @@ Deno.test("Reporter reports a failed reload until another one succeeds", () => {
   deepEqual(findings(), []);
 });
 
-Deno.test("Reporter keeps the reason of a failed join while it is repeated, but not during another join", () => {
+Deno.test("Reporter keeps a failed join's error during a retry, but not during a join to another address", () => {
   const { reporter } = loneAgent();
   reporter.onJoin(["10.0.0.9"], "connection refused");
   reporter.onJoinBegun(["10.0.0.9"]);

@@ -33,7 +33,7 @@ const finding = (code: Finding["code"], text: string): Finding => ({
   members: ["a"],
 });
 
-Deno.test("AgentHistory: a file of something else is neither changed nor quoted in the log", async () => {
+Deno.test("AgentHistory: a file that is not a history file is neither changed nor quoted in the log", async () => {
   const platform = new FakePlatform({});
   const disk = new SimDisk();
   const lines: string[] = [];
@@ -59,7 +59,7 @@ Deno.test("AgentHistory: a file of something else is neither changed nor quoted 
   ok(decodeText(disk.content, 0, disk.content.length).startsWith("T9jn"));
 });
 
-Deno.test("AgentHistory: a long answer about one member has only this member, and the agent's runs", () => {
+Deno.test("AgentHistory: when a long history is filtered by member, only that member's entries and the agent's start remain", () => {
   const { history } = create();
   history.onStart();
   history.onStall(5_000);
@@ -68,7 +68,7 @@ Deno.test("AgentHistory: a long answer about one member has only this member, an
   deepEqual(kindsOf(history, "b0"), ["started", "conflict b0"]);
 });
 
-Deno.test("AgentHistory: two problems with one code are two; one with other numbers is the same", () => {
+Deno.test("AgentHistory: findings with the same code are tracked separately, unless they differ only in numbers", () => {
   const { history } = create();
   const texts = () => history.partOf(ALL).entries.map(({ kind, detail }) => `${kind}: ${detail}`);
   const x = (seconds: number) => finding("handler-failed", `\`x\` fails for ${seconds} s.`);
@@ -91,7 +91,7 @@ Deno.test("AgentHistory: an answer that would be too long has the newest entries
   equal(history.answer(encodeText('{"check":[]}')), undefined);
 });
 
-Deno.test("findClusterHistory(): a hostile answer adds no other times, and does not stop the others", async () => {
+Deno.test("findClusterHistory(): out-of-range times and malformed answers are ignored, and valid entries are kept", async () => {
   const { clock, history } = create();
   history.onStart();
   const nowMs = clock.wallMs();
@@ -134,7 +134,7 @@ Deno.test("witnessOf(): a clock counts as right if the round trip explains the d
   deepEqual([1_000, 1_050, 1_100, 5_050, 50].map(aheadOf), [0, 0, 0, 4_000, -1_000]);
 });
 
-Deno.test("AgentHistory: an agent that crashes at once is known to have ended unexpectedly", async () => {
+Deno.test("AgentHistory: a crash right after startup is recorded as an unexpected exit at the next start", async () => {
   const platform = new FakePlatform({});
   const start = async () => {
     const history = await AgentHistory.open(
@@ -150,7 +150,7 @@ Deno.test("AgentHistory: an agent that crashes at once is known to have ended un
   deepEqual((await start()).partOf(ALL).entries.map(({ detail }) => detail), ["", "unexpectedly"]);
 });
 
-Deno.test("AgentHistory: a diagnosis that ran out of time does not end a finding", () => {
+Deno.test("AgentHistory: a diagnosis that ran out of time does not mark a finding as solved", () => {
   const { history } = create();
   const found = [finding("packet-loss", "b loses packets.")];
   history.onDiagnosis(found);
@@ -192,7 +192,7 @@ Deno.test("AgentHistory: a problem stays open when an upgrade rewords it, until 
   deepEqual(solved().sort(), textsOf([...fixed, ...lasting, ...reworded]).sort());
 });
 
-Deno.test("AgentHistory: the reason of a failure reaches other agents, and is not in the place of an address", () => {
+Deno.test("AgentHistory: the reason for a member's failure is sent to other agents in its own field", () => {
   const { history } = create();
   const reason = { kind: "reported", by: "c", unrefutedMs: 6_000 } as const;
   const member = { name: "b", ip: Uint8Array.of(10, 0, 0, 2), port: 7946, reason } as unknown as ListedMember;

@@ -57,7 +57,7 @@ const userEvent = (name: string): SerfEvent => ({
 const memberEvent = (type: string, name: string) =>
   ({ type, members: [{ name, ip: new Uint8Array(4), port: 1 }] }) as unknown as SerfEvent;
 
-Deno.test("history: handlers, short pauses and events in each minute of a day do not hide a long pause", async () => {
+Deno.test("history: a long pause is still shown after a day with handler failures, short pauses and events every minute", async () => {
   const { clock, agents, ask } = cluster(2);
   const busy = agents[1]!;
   for (let minute = 0; minute < 1_440; minute++) {
@@ -79,7 +79,7 @@ Deno.test("history: handlers, short pauses and events in each minute of a day do
   ok(witnesses.every(({ isCut }) => !isCut));
 });
 
-Deno.test("history: user events with long names that are hard to encode do not cut an answer", async () => {
+Deno.test("history: user events with long, heavily escaped names do not push other entries out of an answer", async () => {
   const { clock, agents, ask } = cluster(2);
   agents[1]!.onReloadFailure("a.json:3: unknown key");
   for (let i = 0; i < 1_000; i++) {
@@ -91,7 +91,7 @@ Deno.test("history: user events with long names that are hard to encode do not c
   equal(incidents.reduce((sum, { count = 0 }) => sum + count, 0), 1 + 1_000);
 });
 
-Deno.test("history: a member is unknown only if neither the list nor a history of any time has it", async () => {
+Deno.test("history: a member is reported as unknown only if it is in neither the member list nor any agent's history", async () => {
   const { clock, agents, ask } = cluster(2);
   agents[1]!.onEvent(memberEvent("member-leave", "gone"));
   agents[1]!.onEvent(userEvent("wbe1"));
@@ -114,7 +114,7 @@ Deno.test("history: in a large cluster, the requested member is always asked", a
   }
 });
 
-Deno.test("history: the history of one member has its split, and a period that ends in a split sees it", async () => {
+Deno.test("history: a partition is shown in full when the request covers only one member or part of its duration", async () => {
   const { clock, agents, ask } = cluster(4);
   const across = (type: string) =>
     agents.forEach((agent, i) =>
@@ -129,7 +129,7 @@ Deno.test("history: the history of one member has its split, and a period that e
   deepEqual((await ask({ beginAgeMs: 10_000 })).lines, told);
 });
 
-Deno.test("history: the end of a finding is written down even if the agent has restarted since it was found", () => {
+Deno.test("history: a finding is recorded as solved even if the agent restarted after finding it", () => {
   const clock = new SimClock();
   const disk = new SimDisk();
   const start = () =>

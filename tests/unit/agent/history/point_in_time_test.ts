@@ -45,7 +45,7 @@ Deno.test("pointInTime() reads ages, times of the last 24 hours, and dates", () 
     for (const [text, time] of Object.entries(cases)) equal(read(text, now), time, text);
   }));
 
-Deno.test("pointInTime() refuses what is no time", () => {
+Deno.test("pointInTime() rejects text that is not a time", () => {
   for (
     const text of [
       ..."|0|5|-5m|tomorrow|5 months|min|yesterday 25:00|25:00|10:60|2026-13-01|2026-02-30 10:00|2026-12-20T|1e3s|9999999h|9999999d|d"
@@ -57,7 +57,7 @@ Deno.test("pointInTime() refuses what is no time", () => {
   }
 });
 
-Deno.test("pointInTime(): a change of the clocks moves no time by an hour", () =>
+Deno.test("pointInTime() reads times correctly across daylight saving changes", () =>
   inZone("Europe/Berlin", () => {
     // On 2026-03-29, 02:00 became 03:00.
     equal(read("01:40", "2026-03-29T10:00:00Z"), "2026-03-29T00:40:00.000Z");
@@ -70,7 +70,7 @@ Deno.test("pointInTime(): a change of the clocks moves no time by an hour", () =
     equal(read("1d", "2026-10-25T10:00:00Z"), "2026-10-24T10:00:00.000Z");
   }));
 
-Deno.test("periodOf(): a time without a day takes its day from the other end", () =>
+Deno.test("periodOf(): a time without a date takes its date from the other end of the period", () =>
   inZone("UTC", () => {
     const cases: [string | undefined, string | undefined, string, string][] = [
       ["2026-12-21 01:30", "06:00", "21T01:30", "21T06:00"],

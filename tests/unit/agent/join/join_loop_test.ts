@@ -49,7 +49,7 @@ function looping(pauseMaxMs = 30_000) {
   return { loop, world, clock, logger, joins, run, pauses };
 }
 
-Deno.test("JoinLoop joins an isolated member again, with growing pauses, until it reaches others", async () => {
+Deno.test("JoinLoop retries with exponential backoff while the member is isolated, and stops once it reaches others", async () => {
   const { world, joins, run, pauses } = looping();
   await run(100);
   equal(joins.length, 0);
@@ -92,14 +92,14 @@ Deno.test("JoinLoop logs little about a member that stays alone for hours", asyn
   match(logger.lines[0]!, /No other member is reachable.*Failed to join x: refused, retrying in 2s/);
 });
 
-Deno.test("JoinLoop keeps to the configured interval if this is shorter than the growing pause", async () => {
+Deno.test("JoinLoop never backs off for longer than the configured interval", async () => {
   const { world, run, pauses } = looping(3_000);
   world.isAlone = true;
   await run(14);
   deepEqual(pauses(), [2, 3, 3, 3]);
 });
 
-Deno.test("JoinLoop does nothing after stop(), also if it is called during a join", async () => {
+Deno.test("JoinLoop does nothing after stop(), even if it is called during a join", async () => {
   const { loop, world, clock, run, joins, logger } = looping();
   world.isAlone = true;
   clock.runFor(1_000);

@@ -27,7 +27,7 @@ async function warningsOf(binds: string[], ...joins: string[][]): Promise<string
 
 const SECOND = ["127.0.0.1:7947", "127.0.0.1:7946"];
 
-Deno.test("join: an address without a port that leads to the agent itself gets one warning", async () => {
+Deno.test("join: the agent warns once if an address without a port points to the agent itself", async () => {
   for (const [text, host] of [["127.0.0.1", "127.0.0.1"], ["n1/localhost", "localhost"]]) {
     const lines = await warningsOf(SECOND, [text], [text]);
     equal(lines.length, 1);

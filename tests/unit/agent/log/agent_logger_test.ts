@@ -166,7 +166,7 @@ Deno.test("LogRing: a listener can unsubscribe itself and others while it is cal
   deepEqual(heard, ["a"]);
 });
 
-Deno.test("The ring keeps the output of a handler in little more memory than its characters", async () => {
+Deno.test("LogRing stores 1,000 characters of handler output in less than 3,000 bytes", async () => {
   const module = import.meta.resolve("../../../../lib/agent/log/agent_logger.ts");
   const program = `
     const { AgentLogger } = await import("${module}");

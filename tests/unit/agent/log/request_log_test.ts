@@ -4,7 +4,7 @@ import { RequestLog } from "../../../../lib/agent/log/request_log.ts";
 import { LogLevel } from "../../../../lib/base/ports.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 
-Deno.test("RequestLog: a later monitor gets the same lines at each level, although the payload was reused", () => {
+Deno.test("RequestLog: a monitor that attaches later sees the original payload, even if its buffer was reused", () => {
   for (const level of [LogLevel.debug, LogLevel.info]) {
     const clock = new SimClock();
     const logger = new AgentLogger(clock, level, () => {});

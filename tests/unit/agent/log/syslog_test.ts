@@ -83,7 +83,7 @@ Deno.test("Syslog.close() ends within a second, even if the syslog daemon does n
   equal(platform.simClock.armedCount, 0);
 });
 
-Deno.test("AgentLogger passes every line at or above its level to onShown(), also before openGate()", () => {
+Deno.test("AgentLogger passes every line at or above its level to onShown(), even before openGate()", () => {
   const { platform } = create();
   const logger = new AgentLogger(platform.clock, LogLevel.info, () => {});
   const passed: unknown[] = [];
