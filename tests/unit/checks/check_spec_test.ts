@@ -57,7 +57,7 @@ Deno.test("serf validate says what is wrong with a check", async () => {
   equal(await validate({ checks: [WEB, { tags: { db: "" }, TCP: "[::1]:80", http: null }] }), "");
 });
 
-Deno.test("serf validate adds up the tags of all checks, and names a clash", async () => {
+Deno.test("serf validate rejects checks whose tags are too large together, or whose tags or names conflict", async () => {
   const long = (key: string) => ({ ...WEB, tags: { [key]: "x".repeat(200) } });
   match(
     await validate({ tags: long("a").tags, checks: [long("b"), long("c")] }),
@@ -85,7 +85,7 @@ Deno.test("A check without a name is named after its tags", () => {
   deepEqual(specs.map(({ name }) => name), ["web", "web #3", "web #2", "a,b"]);
 });
 
-Deno.test("serf validate warns of handlers that depend on a check, of states without room, and of DNS ports", async () => {
+Deno.test("serf validate reports handlers that depend on a check, tags that leave no room for service states, and a bad dns_addr", async () => {
   const handler = { command: "true", events: ["user:repair"], tags: { web: "8080" } };
   match(
     await validate({ checks: [WEB], event_handlers: [handler] }),

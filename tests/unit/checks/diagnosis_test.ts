@@ -75,7 +75,7 @@ Deno.test("The doctor and the history of another member name a failing check, bu
   deepEqual(drain, ["A drain began on a.", "A drain ended on a."]);
 });
 
-Deno.test("A check that flaps says so, and has one sentence in the history", async () => {
+Deno.test("A flapping check is shown as flapping in serf status, and takes one sentence in the history", async () => {
   const host = new Host();
   await host.start({ checks: [WEB] });
   for (let i = 0; i < 3; i++) {
@@ -91,7 +91,7 @@ Deno.test("A check that flaps says so, and has one sentence in the history", asy
   deepEqual(await story(host), ["The check `web` failed on a 3 times (last at TIME): exit status 1."]);
 });
 
-Deno.test("The largest checks fit into a report for another agent, and their names stay text", async () => {
+Deno.test("A report with the largest possible checks can be decoded, and their names cannot control the terminal", async () => {
   const host = new Host();
   const tags = { ["\x1b".repeat(240)]: "x".repeat(240) };
   const checks = Array.from(
@@ -107,7 +107,7 @@ Deno.test("The largest checks fit into a report for another agent, and their nam
   ok(table!.split("\n").every((line) => line.length <= 40 && !/\p{Cc}/u.test(line)), table);
 });
 
-Deno.test("doctor: a check that flaps has a finding while it passes, until it has passed for five minutes", async () => {
+Deno.test("doctor: a flapping check is reported even while it passes, until it has passed for five minutes", async () => {
   const [a, b] = await startPair();
   const codes = async () => (await ended(b, b.agent.diagnose(false))).findings.map(({ code }) => code);
   for (const expected of [[], [], ["check-flapping"]]) {
@@ -121,7 +121,7 @@ Deno.test("doctor: a check that flaps has a finding while it passes, until it ha
   deepEqual(await codes(), []);
 });
 
-Deno.test("doctor: a failed write has a finding until one succeeds, but a refused change has none", async () => {
+Deno.test("doctor: a failed write of the tags file is reported until a write succeeds, but a rejected tag change is not", async () => {
   const host = new Host();
   const agent = await host.start({ tagsFile: "/tags" });
   const findingsAfter = async (value: string) => {

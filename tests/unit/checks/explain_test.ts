@@ -29,7 +29,7 @@ async function print(host: Host, text: string | Uint8Array, failure?: string): P
 const runsOf = (host: Host) => host.runs.filter((command) => command === LOG).length;
 const linesOf = (host: Host) => host.agent.hostServices.explanationOf(["web"]);
 
-Deno.test("explain runs when the check begins to fail, and its output ends with the failure", async () => {
+Deno.test("explain runs when a check starts failing, and its output is cleared when the check recovers", async () => {
   const host = await failingHost();
   deepEqual(await print(host, `\x1b[31m${TRACEBACK.join("\n\n")}\n`, "exit status 3"), TRACEBACK);
   const report = host.agent.reporter.report();
@@ -56,7 +56,7 @@ Deno.test("explain runs again on request, but not twice at once, and not within 
   equal(runsOf(host), 2);
 });
 
-Deno.test("explain runs every 10 s while a failure is new, later every minute, and not after its end", async () => {
+Deno.test("explain runs every 10 s at first, then every minute, and stops when the check recovers", async () => {
   const host = await failingHost();
   await print(host, "GET / 200");
   await host.after(10_000);
@@ -86,7 +86,7 @@ Deno.test("a check that flaps keeps the explanation of its last failure, until i
   deepEqual([kept(), runsOf(host)], [undefined, 3]);
 });
 
-Deno.test("the line about the process comes first, also after a long log", async () => {
+Deno.test("an explanation starts with the line about the process, even if a long log came before it", async () => {
   const host = await failingHost();
   const log = Array.from({ length: 5_000 }, (_, i) => `line ${i}`);
   const lines = await print(host, [...log, "serf: the process was killed [killed 500 ms]"].join("\n"));
@@ -95,7 +95,7 @@ Deno.test("the line about the process comes first, also after a long log", async
   deepEqual([explanation.lines, explanation.process], [[HIDDEN], "killed"]);
 });
 
-Deno.test("explain is ended after 5 s, and says so, as it does if it prints nothing", async () => {
+Deno.test("explain is stopped after 5 s, and the explanation mentions a timeout or a failure without output", async () => {
   const host = await failingHost();
   host.scripts[0]!.print("so far");
   await host.after(5_000);
@@ -105,14 +105,14 @@ Deno.test("explain is ended after 5 s, and says so, as it does if it prints noth
   deepEqual(await print(host, "", "exit status 1"), ["(the 'explain' command failed: exit status 1)"]);
 });
 
-Deno.test("explain keeps the last 20 lines, each shortened, and no token", async () => {
+Deno.test("explain keeps the last 20 lines, truncates long ones, and redacts tokens", async () => {
   const host = await failingHost();
   const many = Array.from({ length: 50_000 }, (_, i) => `line ${i}`);
   const lines = await print(host, [...many, "x".repeat(999), "serf-token-0123abcd"].join("\n"));
   deepEqual(lines, [...many.slice(-18), `${"x".repeat(300)}...`, "..."]);
 });
 
-Deno.test("explain runs for a check that already failed before a restart, and ends with the agent", async () => {
+Deno.test("explain runs for a check that was already failing before a restart, and is stopped at shutdown", async () => {
   const host = await failingHost();
   await print(host, "a secret");
   host.agent.shutdown();

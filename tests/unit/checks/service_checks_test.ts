@@ -7,7 +7,7 @@ import { DB, ended, Host, WEB } from "./host.ts";
 const ROLE = new Map([["role", "x"]]);
 const NONE = new Map<string, string>();
 
-Deno.test("The first result of a check counts at once, later changes need two in a row", async () => {
+Deno.test("A check's first result takes effect immediately, but a later change needs two results in a row", async () => {
   const host = new Host();
   host.failing.add("db");
   await host.start({ checks: [WEB, DB], tags: ROLE });
@@ -24,7 +24,7 @@ Deno.test("The first result of a check counts at once, later changes need two in
   match(host.log.join(""), /\[WARN\] agent: The check 'web' fails: exit status 1\n/);
 });
 
-Deno.test("'threshold' says how many results change a check", async () => {
+Deno.test("'threshold' sets how many consecutive results it takes to change a check's status", async () => {
   const host = new Host();
   await host.start({ checks: [{ ...WEB, threshold: 1 }, { ...DB, threshold: 3 }] });
   equal(await host.after(0), "db web");
@@ -48,7 +48,7 @@ Deno.test("Other members follow the tags, and steady results cause no gossip", a
   equal(peer.hostServices.checks, undefined);
 });
 
-Deno.test("Flapping delays the return of the tags, never their removal, and is forgotten", async () => {
+Deno.test("Flapping delays the return of a check's tags but never their removal, and the delay resets once the check is stable", async () => {
   const host = new Host();
   await host.start({ checks: [WEB] });
   const cycle = async () => {
@@ -67,7 +67,7 @@ Deno.test("Flapping delays the return of the tags, never their removal, and is f
   equal(await cycle(), 2);
 });
 
-Deno.test("A tag of several checks needs all of them", async () => {
+Deno.test("A tag that several checks share is published only while all of them pass", async () => {
   const host = new Host();
   host.failing.add("db");
   await host.start({ checks: [{ ...WEB, tags: { web: "8080", up: "" } }, { ...DB, tags: { web: "8080" } }] });
@@ -76,7 +76,7 @@ Deno.test("A tag of several checks needs all of them", async () => {
   equal(await host.after(2_000), "up web");
 });
 
-Deno.test("A command is ended at its timeout; one that cannot be ended fails, and is not started again", async () => {
+Deno.test("A check's command is killed at its timeout; if it does not exit, the check fails and no second one starts", async () => {
   const host = new Host();
   await host.start({ checks: [{ ...WEB, timeout: "300ms" }] });
   await host.after(0);
@@ -95,7 +95,7 @@ Deno.test("A command is ended at its timeout; one that cannot be ended fails, an
   equal(await host.after(2_000), "web");
 });
 
-Deno.test("A shutdown ends the running command, and starts no other", async () => {
+Deno.test("A shutdown stops the running command, and starts no other", async () => {
   const host = new Host();
   host.hanging.add("web");
   (await host.start({ checks: [WEB, DB] })).shutdown();
@@ -103,7 +103,7 @@ Deno.test("A shutdown ends the running command, and starts no other", async () =
   deepEqual([host.scripts.length, host.runs], [0, ["web", "db"]]);
 });
 
-Deno.test("serf tags keeps the tags of checks, refuses a clash by name, and leaves room for them", async () => {
+Deno.test("serf tags cannot change a check's tags, or use the space that is reserved for them", async () => {
   const host = new Host();
   host.failing.add("db");
   const agent = await host.start({ checks: [WEB, DB], tagsFile: "/tags" });
@@ -136,7 +136,7 @@ Deno.test("A check that changes while the tags file is written is not undone", a
   deepEqual(host.tags, { role: "x" });
 });
 
-Deno.test("A reload adds, changes and removes checks, and takes no healthy service out", async () => {
+Deno.test("A reload adds, changes and removes checks, without withdrawing a healthy service", async () => {
   const host = new Host();
   const web = new Map([["web", "8080"]]);
   const agent = await host.start({ tags: web });
@@ -186,7 +186,7 @@ Deno.test("With a snapshot, an agent starts with the last results; without one, 
   }
 });
 
-Deno.test("A drain removes the tags of checks, survives a reload and a restart, and ends with new results", async () => {
+Deno.test("A drain removes the checks' tags, survives a reload and a restart, and reruns the checks when it ends", async () => {
   const host = new Host();
   const flags = { checks: [WEB, DB], tags: ROLE, snapshotPath: "/s" };
   await host.start(flags);
@@ -209,7 +209,7 @@ Deno.test("A drain removes the tags of checks, survives a reload and a restart, 
   deepEqual(host.tags, { role: "x", web: "8080" });
 });
 
-Deno.test("A drain says when it cannot last, and a later drain wins over its end", async () => {
+Deno.test("A drain warns if there is no snapshot to save it, and ending a drain fails if a new one starts meanwhile", async () => {
   const host = new Host();
   const { tags, hostServices } = await host.start({});
   await rejects(hostServices.drain(true), /This agent has no health checks/);
@@ -245,7 +245,7 @@ Deno.test("A drain that cannot be saved says so, and is saved when the disk has 
   match(new TextDecoder().decode(disk.open().read()), /"drainedAtMs"/);
 });
 
-Deno.test("A deployment replaces the file of results only if it holds a service", async () => {
+Deno.test("A deployment rewrites the check results file only if it holds a service out of DNS", async () => {
   const host = new Host();
   const { hostServices } = await host.start({ checks: [WEB], snapshotPath: "/s" });
   await host.after(1_000);
@@ -259,7 +259,7 @@ Deno.test("A deployment replaces the file of results only if it holds a service"
   ok(await replacementsFor([{ targets: ["web"], failure: "" }]) > 0);
 });
 
-Deno.test("A damaged file of results does not prevent the start", async () => {
+Deno.test("An agent starts even if its check results file is damaged", async () => {
   for (
     const text of ['{"serviceChecks": [{"na', "null", '{"serviceChecks": [7, {"name": "web", "tags": 1}]}']
   ) {

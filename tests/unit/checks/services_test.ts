@@ -35,7 +35,7 @@ const drain = (host: Host, isOn: boolean, ...targets: string[]) =>
   ended(host, host.agent.hostServices.drain(isOn, targets));
 const codesOf = ({ agent }: Host) => diagnoseWithoutLinks(agent.reporter.report()).map(({ code }) => code);
 
-Deno.test("The tag of several copies lists the passing ports, and checks with one port must all pass", async () => {
+Deno.test("A service's tag lists the ports of its passing copies, and a copy passes only if all its checks do", async () => {
   const [a, b] = await cluster([...COPIES, { ...COPIES[0], command: "disk" }], []) as [Host, Host];
   equal(a.tags["web"], "5001;5002;5003");
   a.failing.add("5001").add("disk");
@@ -45,7 +45,7 @@ Deno.test("The tag of several copies lists the passing ports, and checks with on
   deepEqual([await overview(b), a.tags], [["web 0 of 3 a fails"], {}]);
 });
 
-Deno.test("Other members see failing, drained and new copies, ask for reasons, and count failed members", async () => {
+Deno.test("Other members see whether each copy is failing, drained, new or down, and why it is failing", async () => {
   const [a, b, c, d] = await cluster([], [WEB, DB], [WEB], [WEB]) as [Host, Host, Host, Host];
   b.failing.add("web");
   await drain(c, true);
@@ -78,7 +78,7 @@ Deno.test("Other members see failing, drained and new copies, ask for reasons, a
   ok(codesOf(a).includes("service-down"));
 });
 
-Deno.test("A change of a state alone is no member-update", async () => {
+Deno.test("A change in a service's state triggers no member-update unless the tags change too", async () => {
   const [a, b] = await cluster([WEB], []) as [Host, Host];
   const updates: string[] = [];
   a.failing.add("web");
@@ -91,14 +91,14 @@ Deno.test("A change of a state alone is no member-update", async () => {
   deepEqual([await overview(b), updates], [["web 1 of 1"], ["member-update", "member-update"]]);
 });
 
-Deno.test("If the states do not fit beside the tags, the passing copies are still known", async () => {
+Deno.test("Other members still see the passing copies if the tags leave no room for service states", async () => {
   const [a, b] = await cluster([WEB], [WEB]) as [Host, Host];
   await ended(a, a.agent.tags.set(new Map([["x", "x".repeat(494)]]), []));
   deepEqual(await overview(b), ["web 2 of 2"]);
   deepEqual((await ended(b, b.agent.services(""))).unreported, ["a"]);
 });
 
-Deno.test("A drain of a service or a copy leaves the others, survives a restart, and ends alone", async () => {
+Deno.test("A drain of one service or copy does not affect the others, survives a restart, and can be ended separately", async () => {
   const checks = [...COPIES, DB];
   const [a] = await cluster(checks) as [Host];
   await drain(a, true, "web=5002");
@@ -126,7 +126,7 @@ Deno.test("A drain of a service or a copy leaves the others, survives a restart,
   equal(await a.after(0), "db web");
 });
 
-Deno.test("A check that may fail alarms nobody, but a service without a passing copy does", async () => {
+Deno.test("A check that is allowed to fail causes no finding, unless its service has no passing copy", async () => {
   const [a, b] = await cluster([PRIMARY], [PRIMARY]) as [Host, Host];
   b.failing.add("primary");
   deepEqual([await overview(a), codesOf(a), codesOf(b)], [["primary 1 of 2 b stands by"], [], []]);
@@ -137,7 +137,11 @@ Deno.test("A check that may fail alarms nobody, but a service without a passing 
 });
 
 const STOPS: readonly (readonly [string, boolean, (host: Host) => Promise<unknown>])[] = [
-  ["a restart after hours", true, async (host) => (await host.after(7_200_000), host.agent.shutdown())],
+  [
+    "a quick restart of a long-running agent",
+    true,
+    async (host) => (await host.after(7_200_000), host.agent.shutdown()),
+  ],
   ["a reboot", false, (host) => {
     host.agent.shutdown();
     host.bootedMs = host.clock.nowMs() + 10_000;
@@ -148,7 +152,7 @@ const STOPS: readonly (readonly [string, boolean, (host: Host) => Promise<unknow
 ];
 
 for (const [what, isBridged, stop] of STOPS) {
-  Deno.test(`Saved results ${isBridged ? "bridge" : "do not bridge"} ${what}, and a drain stays`, async () => {
+  Deno.test(`Saved check results ${isBridged ? "are used" : "are ignored"} after ${what}, and a drain persists`, async () => {
     const checks = [{ ...WEB, interval: "1m", timeout: "10s" }, { ...DB, interval: "1h" }];
     const [a] = await cluster(checks) as [Host];
     await drain(a, true, "db");
