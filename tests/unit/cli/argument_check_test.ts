@@ -17,7 +17,7 @@ async function run(...args: string[]): Promise<{ code: number; out: string; err:
   return { code, out: fake.stdout, err: fake.stderr };
 }
 
-Deno.test("an agent does not start if a flag that protects it would have no effect", async () => {
+Deno.test("an agent does not start if a security flag would have no effect", async () => {
   const cases: [string[], string][] = [
     [
       ["-join", "A", "B", "-encrypt", "SECRET"],
@@ -64,7 +64,7 @@ Deno.test("an agent does not start if a flag that protects it would have no effe
   }
 });
 
-Deno.test("an agent does not start if a space that does not separate arguments hides a flag that protects it", async () => {
+Deno.test("an agent does not start if a quoted or Unicode space hides a security flag inside another argument", async () => {
   const spaces = [" ", "\n", "\u00a0", "\u202f", "\u3000", "\u200b", "\u00a0 "];
   const cases = spaces.flatMap((space) => [
     [`-node=b${space}-encrypt${space}SECRET`],
@@ -87,7 +87,7 @@ Deno.test("an agent does not start if a space that does not separate arguments h
   deepEqual([code, err], [1, text]);
 });
 
-Deno.test("an agent starts with a warning if another argument contains a flag that does not protect it", () => {
+Deno.test("an agent starts with a warning if a flag that is hidden inside another argument is not a security flag", () => {
   const flags = agentFlags("-node=a\u00a0-join\u00a0B", "-event-handler=x.sh -join B");
   equal(lostProtection(agent.spec, flags), undefined);
   const warning =
@@ -95,7 +95,7 @@ Deno.test("an agent starts with a warning if another argument contains a flag th
   deepEqual(argumentWarnings(agent.spec, flags), [warning]);
 });
 
-Deno.test("an agent starts if a script, a tag or a name contains the word of a flag", () => {
+Deno.test("an agent starts if a script, a tag or a name contains the name of a flag", () => {
   for (
     const arg of [
       "-event-handler=user:backup=gpg --encrypt -r ops",
@@ -111,7 +111,7 @@ Deno.test("an agent starts if a script, a tag or a name contains the word of a f
   }
 });
 
-Deno.test("an agent starts with a warning if the variable with its key is empty", () => {
+Deno.test("an agent only warns if -encrypt or -keyring-file is empty, as from an unset shell variable", () => {
   for (const name of ["encrypt", "keyring-file"]) {
     // systemd passes what follows as arguments: an empty variable, a comment, shell operators and redirections.
     const followers = ["", "# comment", "|| true", "&", "< /dev/null", "2>/dev/null"]
@@ -165,7 +165,7 @@ Deno.test("no message shows an argument that can be a secret", async () => {
   );
 });
 
-Deno.test("a command warns about arguments that it ignores or reads in another way", async () => {
+Deno.test("a command warns about an argument that it ignores, and about a flag that it does not read as a flag", async () => {
   const cases: [string[], string][] = [
     [["members", "web1"], "'serf members' ignores the argument 'web1'"],
     [["members", "-name", "-detailed"], "'-detailed' was read as the value of the flag before it"],

@@ -126,7 +126,7 @@ Deno.test("on a host with the service, every client command points to systemd in
   for (const path of service) match(await adviceWith([path]), /^Start one with 'serf agent'/);
 });
 
-Deno.test("an RPC address with quotes or spaces around it or in it is named with its source", async () => {
+Deno.test("if an RPC address contains quotes or spaces, the error names the flag or environment variable that set it", async () => {
   const faulty = [
     '"127.0.0.1:7373"',
     "\u201c127.0.0.1:7373\u201d",
@@ -145,7 +145,7 @@ Deno.test("an RPC address with quotes or spaces around it or in it is named with
   equal(err, "", "a path can contain them");
 });
 
-Deno.test("a refused command names the empty variable with its token", async () => {
+Deno.test("a command that is refused with an empty -rpc-auth suggests checking for an unset shell variable", async () => {
   const agent = new FakeAgent(({ command }) => {
     return command === "handshake" ? undefined : { error: "Authentication required" };
   });
@@ -319,7 +319,7 @@ Deno.test("missing arguments are reported before the command connects", async ()
   }
 });
 
-Deno.test("join sends addresses and reports the number of contacts", async () => {
+Deno.test("join sends addresses and reports how many nodes it contacted", async () => {
   const agent = answering("join", { body: { Num: 2 } });
   deepEqual(await run(agent, "join", "-replay", "a", "b:1"), {
     code: 0,
@@ -462,7 +462,7 @@ Deno.test("members prints an empty line, or null in JSON, if no member matches",
   equal((await run(agent, "members", "-format=json")).out, '{\n  "members": null\n}\n');
 });
 
-Deno.test("members sends its filters; -role prints a warning and filters by the tag role", async () => {
+Deno.test("members sends its filters; -role prints a warning and filters by the role tag", async () => {
   const agent = answering("members-filtered", { body: { Members: [] } });
   const { out } = await run(
     agent,
@@ -606,7 +606,7 @@ Deno.test("serf drain refuses 'serf drain off', and names an agent that cannot d
   );
 });
 
-Deno.test("serf drain -off takes from the agent's state, not from its notes, what is still drained", async () => {
+Deno.test("serf drain -off uses the agent's report, not the wording of its notes, to say what is still drained", async () => {
   const ended = async (state) => {
     const report = { body: { Report: JSON.stringify(fakeReport("a", state)) } };
     const agent = new FakeAgent(({ command }) =>

@@ -85,7 +85,7 @@ Deno.test("status: a summary, then the members with problems first; a pipe gets 
   deepEqual(lines.slice(5).map((line) => line.slice(0, 1)), ["a", "c", ""]);
 });
 
-Deno.test("status: a member that failed has its reason in a line of its own, which a name cannot end", async () => {
+Deno.test("status: the reason for a member's failure gets its own line, with control characters escaped", async () => {
   const { fake } = agentWith({ ...REPORT, members: [{ ...FAILED, reason: "x\x1b[2J\nc reported it" }] });
   equal(await runCli(["status"], fake.platform), 0);
   deepEqual(fake.stdout.split("\n").slice(4), [
@@ -217,7 +217,7 @@ Deno.test("status calls an agent healthy only if its report shows no problem of 
   }
 });
 
-Deno.test("doctor says that no problem was found only as far as it knows", async () => {
+Deno.test("doctor qualifies its all-clear if there are notes, the diagnosis was cut short, or the agent is older", async () => {
   const cases: readonly [Partial<Diagnosis>, number, RegExp][] = [
     [{ version: RELEASE, notes: ["Pings were lost."] }, 0, /^There may be a problem\.\nPings were lost\.\n$/],
     [{ version: RELEASE, isIncomplete: true, unchecked: "Why." }, 3, /^The check was cut short\.\nWhy\.\n$/],

@@ -2,7 +2,7 @@ import { runCli } from "../../../lib/cli/all_commands.ts";
 import { equal, match } from "../../support/assert.ts";
 import { FakeAgent } from "./fake_agent.ts";
 
-Deno.test("serf drain -off tells a terminal what has happened, and keeps its line for scripts", async () => {
+Deno.test("serf drain -off says that all drains have ended on a terminal, but prints a fixed line for scripts", async () => {
   const outputOf = async (isTerminal) => {
     const { fake } = new FakeAgent(({ command }) =>
       command.startsWith("drain") ? { body: { Notes: [] } } : undefined

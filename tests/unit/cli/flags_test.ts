@@ -37,7 +37,7 @@ Deno.test("parseFlags() reads the value of a boolean only after =", () => {
   equal(parseFlags(SPECS, ["--on=F"]).bool("on"), false);
 });
 
-Deno.test("parseFlags() reads any next argument as a value, also a flag or --", () => {
+Deno.test("parseFlags() reads any next argument as a value, even a flag or --", () => {
   const parsed = parseFlags(SPECS, ["-name", "-on", "-tag", "--", "-on"]);
   equal(parsed.text("name"), "-on");
   deepEqual(parsed.flagsAsValues, ["-on"]);
@@ -53,7 +53,7 @@ Deno.test("parseFlags() takes no flag after --", () => {
   deepEqual(parseFlags(SPECS, []).rest, []);
 });
 
-Deno.test("parseFlags() reads known flags after other arguments, also with a dash from a web page", () => {
+Deno.test("parseFlags() reads known flags after other arguments, even if they start with a Unicode dash", () => {
   for (const late of ["-name=v", "--name=v", "\u2013name=v", "\u2014name=v", "\u2212name=v"]) {
     const parsed = parseFlags(SPECS, ["a", "-unknown", late, "b"]);
     deepEqual([parsed.text("name"), parsed.rest], ["v", ["a", "-unknown", "b"]], late);
@@ -62,7 +62,7 @@ Deno.test("parseFlags() reads known flags after other arguments, also with a das
   equal(refusal("a", "-max=x"), 'invalid value "x" for flag -max: parse error');
 });
 
-Deno.test("parseFlags() leaves a payload as it is, and names what looks like a flag in it", () => {
+Deno.test("parseFlags() leaves a payload that looks like a flag unparsed, and reports it", () => {
   const payload = parseFlags(SPECS, ["-max=1", "deploy", "-on"], 2);
   deepEqual([payload.rest, payload.bool("on"), payload.flagsInRest], [["deploy", "-on"], undefined, ["-on"]]);
   const explicit = parseFlags(SPECS, ["--", "deploy", "-on"], 2);

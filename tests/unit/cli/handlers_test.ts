@@ -75,7 +75,7 @@ Deno.test("serf handlers test reports wrong arguments and a configuration that i
   for (const [args, output] of cases) deepEqual(await run(...args), { code: 1, output }, args.join(" "));
 });
 
-Deno.test("serf handlers test -run: an interrupt ends the running handler, and no further one starts", async () => {
+Deno.test("serf handlers test -run: an interrupt stops the running handler, and no more handlers start", async () => {
   const platform = new FakePlatform({ files: { "/c": CONFIG } });
   const exit = handlers.run(
     ["test", "-run", "-config-file=/c", "-event-handler=e.sh", "query:load"],
@@ -114,7 +114,7 @@ Deno.test("serf handlers test -run runs the handlers one after another, and fail
   }
 });
 
-Deno.test("serf handlers test takes all checks for passing", async () => {
+Deno.test("serf handlers test assumes that all health checks pass", async () => {
   const config = {
     checks: [{ tags: { db: "5432" }, tcp: ":5432" }],
     event_handlers: [{ command: "backup.sh", tags: { db: "5432" } }],

@@ -17,7 +17,7 @@ function textOf(history: Partial<ClusterHistory>, member = ""): string {
 const failed = (about: string, atMs: number) =>
   ({ atMs, kind: "failed", about, detail: "", seenBy: ["a"], witnesses: 1 }) as const;
 
-Deno.test("history: the sentences have headings for the days", () => {
+Deno.test("history: entries are grouped under a heading for each day", () => {
   equal(
     textOf({ incidents: [failed("b", NOON - 13 * HOUR), failed("c", NOON - HOUR)] }),
     `2026-12-23 12:00:00 to 2026-12-24 12:00:00, as a saw it:
@@ -31,7 +31,7 @@ Deno.test("history: the sentences have headings for the days", () => {
   );
 });
 
-Deno.test("history: a time of another day has its date", () => {
+Deno.test("history: a time in a sentence includes the date if it falls on another day", () => {
   const incidents = [13, 12.9, 12.8, 11.9, 5, 1].map((hours) => failed("b", NOON - hours * HOUR));
   match(
     textOf({ incidents }),
@@ -50,7 +50,7 @@ Deno.test("history: names of members cannot forge lines", () => {
   ok(!/^12:00:00/m.test(text));
 });
 
-Deno.test("history: nothing is said about a time that nobody remembers", () => {
+Deno.test("history: the output says so if the period starts before the agents' histories do", () => {
   const since = (beginMs: number, isCut = false) =>
     textOf({ witnesses: [{ name: "a", beginMs, isCut, clockAheadMs: 0 }] });
   match(since(0), /saw it:\n\nNothing happened\.\n$/);
@@ -62,7 +62,7 @@ Deno.test("history: nothing is said about a time that nobody remembers", () => {
   match(since(NOON - HOUR, true), /use -until='2026-12-24 11:00:00'\.\n$/);
 });
 
-Deno.test("serf history asks for whole milliseconds, and refuses an empty period before it connects", async () => {
+Deno.test("serf history accepts a fractional duration, and rejects an empty period", async () => {
   const agent = new FakeAgent(({ command }): Answer | undefined => {
     if (command === "stats") return { body: { runtime: { version: "deno 2.9.6" } } };
     const history = {
@@ -80,7 +80,7 @@ Deno.test("serf history asks for whole milliseconds, and refuses an empty period
   match(agent.fake.stdout, /The period is empty: -since must be earlier than -until and now\n$/);
 });
 
-Deno.test("history: each witness whose history is cut or young is named, unless it is a new member", () => {
+Deno.test("history: an agent whose history is truncated or starts late is named, unless it is a new member", () => {
   const witness = (name: string, beginMs: number, isCut = false) => ({
     name,
     beginMs,
@@ -105,7 +105,7 @@ Deno.test("history: each witness whose history is cut or young is named, unless 
   match(text, /\n84 more members were not asked\./);
 });
 
-Deno.test("history: an unknown member is not called quiet", () => {
+Deno.test("history: an unknown member is reported as 'No such member'", () => {
   match(
     textOf({ isUnknownMember: true }, "wbe1"),
     /^No such member: 'wbe1' is not in the member list or the history\./,
@@ -117,7 +117,7 @@ Deno.test("history: incidents of a kind that a later version has added are left 
   ok(!textOf({ incidents: [later, failed("c", NOON - HOUR)] }).includes("undefined"));
 });
 
-Deno.test("history: a single failure has its reason in a line of its own, which a name cannot end", () => {
+Deno.test("history: the reason for a single failure gets its own line, with control characters escaped", () => {
   const b = { ...failed("b", NOON - HOUR), reason: "x\x1b[31m\n12:00:00 reported it" };
   const text = textOf({ incidents: [b] });
   ok(text.endsWith("11:00:00  b failed.\n          Reason: x\\x1b[31m\\n12:00:00 reported it.\n"), text);

@@ -5,7 +5,7 @@ import { parseFlags } from "../../../lib/cli/flags.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 import { FakePlatform } from "../../support/fakes/platform.ts";
 
-Deno.test("after -cluster, a suggested command is followed by a reminder", async () => {
+Deno.test("with -cluster, output that suggests a command ends with a reminder to add the flag", async () => {
   const errorsOf = async (text: string, ...args: string[]) => {
     let errors = "";
     const ui = { out() {}, err: (text: string) => void (errors += text) };
@@ -30,7 +30,7 @@ Deno.test("after -cluster, a suggested command is followed by a reminder", async
   equal(await errorsOf("Only the group serf can deploy", "-cluster=cache"), "");
 });
 
-Deno.test("a check that runs before its agent has written the tokens sends its token to no other agent", () => {
+Deno.test("a health check does not send its issued token to another cluster's agent, even before the token files exist", () => {
   const tokenOf = (token: string) => {
     const env = { SERF_CLUSTER: "cache", SERF_TOKEN_DIR: "/run/serf@cache", SERF_RPC_AUTH: token };
     return givenToken({
@@ -42,7 +42,7 @@ Deno.test("a check that runs before its agent has written the tokens sends its t
   equal(tokenOf("configured"), "configured");
 });
 
-Deno.test("a name to join gets the port of the member that prints the secret", () => {
+Deno.test("a host name without a port that is added to a join secret gets the port of the secret's own addresses", () => {
   const invitation = { key: "", profile: "lan", label: "", addresses: ["old:8000", "10.0.0.1:8000"] };
   const { addresses } = withAddresses(invitation, ["seeds", "b:1", "_serf._tcp.example.com"]);
   deepEqual(addresses, ["seeds:8000", "b:1", "_serf._tcp.example.com", ...invitation.addresses]);

@@ -16,7 +16,7 @@ const LOGS = {
 };
 
 for (const [kind, linesOf] of Object.entries(LOGS)) {
-  Deno.test(`A crash loop prints one block, unless it has a new line: ${kind}`, () => {
+  Deno.test(`A crash loop's explanation is printed once, and after that only its new lines: ${kind}`, () => {
     const fake = new FakePlatform();
     const screen = new ProgressScreen(fake.platform, true);
     const show = (explanation) => {

@@ -168,7 +168,7 @@ Deno.test("serf query -format=json prints all acks and responses at the end", as
 const asked = (...Names: string[]) => ({ Type: "asked", From: "", Payload: null, Names });
 const decline = (From: string) => ({ Type: "decline", From, Payload: null });
 
-Deno.test("serf query -first and -min end after so many responses, and disconnect", async () => {
+Deno.test("serf query -first and -min stop after the requested number of responses, and disconnect", async () => {
   const records = [ack("a"), response("a", "1"), response("b", "2"), ack("c"), response("c", "3")];
   const cases = [["-first", "Ack from 'a'\nResponse from 'a': 1\n", 1], [
     "-min=2",

@@ -60,7 +60,7 @@ Deno.test("sim applies every flag", async () => {
   });
 });
 
-Deno.test("sim: JSON also has the names of an earlier version", async () => {
+Deno.test("sim: the JSON output keeps the field names of an earlier version as aliases", async () => {
   const { falsePositives, falsePositivesMs, falseAlarms, falseAlarmsMs } = JSON.parse(
     (await run(...SHORT, "-format=json")).out,
   );

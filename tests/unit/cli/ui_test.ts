@@ -7,7 +7,7 @@ import { fakeReport } from "../../support/fakes/reports.ts";
 import { FakeAgent } from "./fake_agent.ts";
 import { FakePlatform } from "./fake_platform.ts";
 
-Deno.test("ui: an agent that does not run is an error of the command", async () => {
+Deno.test("ui: the command fails if no agent is running", async () => {
   const fake = new FakePlatform();
   equal(await runCli(["ui"], fake.platform), 1);
   match(fake.stdout, /^Error connecting to Serf agent: dial tcp 127\.0\.0\.1:7373: .*\n$/);
@@ -19,7 +19,7 @@ function reportingAgent(): FakeAgent {
   );
 }
 
-Deno.test("ui: an invalid address is an error of the command", async () => {
+Deno.test("ui: the command fails if -http-addr is invalid", async () => {
   const agent = reportingAgent();
   equal(await runCli(["ui", "-http-addr=8080"], agent.fake.platform), 1);
   equal(
@@ -54,7 +54,7 @@ Deno.test("ui: the page can be opened with the host name in -http-addr, and with
   equal(await code, 0);
 });
 
-Deno.test("ui: another token of the agent allows a visitor to read, and no more, for as long as it is valid", async () => {
+Deno.test("ui: a visitor with another of the agent's tokens has read-only access until that token is revoked", async () => {
   const tokens = new Set(["own", "other"]);
   const agent = new FakeAgent(({ command, body }) => {
     if (command === "auth" && !tokens.has(body!["AuthKey"] as string)) {

@@ -19,13 +19,13 @@ async function validate(...args: string[]): Promise<[code: number, out: string, 
 
 const FAULT = "/b.json:1: log_levl: unknown key. Did you mean 'log_level'?\n1 fault\n";
 
-Deno.test("validate reads the files after -config-file, as a shell writes them for *.json", async () => {
+Deno.test("validate also reads files given as arguments, as when the shell expands -config-file *.json", async () => {
   for (const args of [["-config-file", "/a.json", "/b.json"], ["/b.json", "-config-file=/a.json"]]) {
     deepEqual(await validate(...args), [1, FAULT, "2 files read\n"], args.join(" "));
   }
 });
 
-Deno.test("validate warns if a directory has only files with other endings, such as serf.conf", async () => {
+Deno.test("validate warns if a directory has only files with other extensions, such as serf.conf", async () => {
   const warning = "/only: warning: has no *.json or *.serf file\nThe configuration is valid.\n";
   deepEqual(await validate("-config-dir=/only"), [0, warning, "0 files read\n"]);
   deepEqual(await validate("/only"), [0, warning, "0 files read\n"]);

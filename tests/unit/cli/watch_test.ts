@@ -59,7 +59,7 @@ Deno.test("the screen keeps summary and problems on top while the members scroll
   equal(shown(screen).slice(0, 5).join(), top.join());
 });
 
-Deno.test("/ filters while the user types, also the letter q; Enter keeps the filter, Esc clears it", () => {
+Deno.test("/ filters while the user types, including the letter q; Enter keeps the filter, Esc clears it", () => {
   const screen = new WatchScreen();
   equal(screen.onInput("/0q\x7f9"), false);
   match(shown(screen).at(-1)!, /^\/09_ {2}1-11 of 11 /);
@@ -127,7 +127,7 @@ Deno.test("status -watch ends and restores the terminal after q, signals, and th
   }
 });
 
-Deno.test("status -watch follows when HashiCorp's agent and this one replace each other", async () => {
+Deno.test("status -watch keeps working when HashiCorp's agent replaces ours, or the reverse", async () => {
   const program = { isHashicorp: true };
   const { agent, fake, ended, pass } = watch(program);
   await pass(2);
@@ -158,7 +158,7 @@ Deno.test("status -watch connects again after a restart of the agent, and says h
   equal(await ended, 0);
 });
 
-Deno.test("status -watch draws nothing after the screen is closed, also while the agent does not answer", async () => {
+Deno.test("status -watch draws nothing after the screen is closed, even while the agent does not answer", async () => {
   const { fake, ended, pass, unanswered } = watch();
   await pass(1);
   unanswered.add("report");
@@ -169,7 +169,7 @@ Deno.test("status -watch draws nothing after the screen is closed, also while th
   equal(fake.stdout, "");
 });
 
-Deno.test("status -watch searches for problems again after a search without an answer", async () => {
+Deno.test("status -watch requests another diagnosis if the previous one got no answer", async () => {
   const { agent, fake, ended, pass, unanswered } = watch();
   unanswered.add("diagnose");
   await pass(2);

@@ -79,7 +79,7 @@ function secretOf(...addresses) {
   return encodeSecret({ key: KEY, profile: "lan", label: "", addresses });
 }
 
-Deno.test("init takes no address of a bridge for containers, and names the one to advertise", async () => {
+Deno.test("init refuses to pick the address of a container bridge, and suggests an address for -advertise", async () => {
   for (const bridge of ["docker0", "docker_gwbridge", "br-0123456789ab", "podman0", "lxdbr0", "cni0"]) {
     const host = new Host({ eth0: RENTED.eth0, [bridge]: RENTED.docker0 });
     const text = new RegExp(
@@ -93,7 +93,7 @@ Deno.test("init takes no address of a bridge for containers, and names the one t
   await new Host({ ...RENTED, eth1: "10.0.0.2/32" }).refuses([], /use -advertise=10\.0\.0\.2\n$/);
 });
 
-Deno.test("init takes the host's own bridge, and one for containers if it is told to", async () => {
+Deno.test("init accepts an ordinary bridge, and a container bridge that was chosen explicitly", async () => {
   match(await new Host({ eth0: RENTED.eth0, br0: "10.0.0.2/24" }).init(), /This host is 10\.0\.0\.2/);
   match(await new Host({ ...RENTED, ...PRIVATE }).init(), /This host is 10\.0\.0\.2/);
   match(await new Host(RENTED).init("-advertise=172.17.0.1"), /This host is 172\.17\.0\.1/);
@@ -115,7 +115,7 @@ Deno.test("init -join fails if the secret has only addresses of this host", asyn
   }
 });
 
-Deno.test("init -join takes an address of this host from its own secret, or beside another way to join", async () => {
+Deno.test("init -join accepts this host's address in a join secret if the host created it, or has another address to join", async () => {
   const first = new Host(PRIVATE);
   const secret = await first.init();
   match(await first.init(first.join(secret)), /^This host has this key/);
@@ -140,7 +140,7 @@ Deno.test("init fails if a program other than the service's agent has the gossip
   match(await host.init(), /^Wrote/);
 });
 
-Deno.test("init reserves the gossip port of another cluster, and its RPC port unless that is a Unix socket", async () => {
+Deno.test("init refuses a port that another cluster on the host uses for gossip or RPC", async () => {
   const hostWith = (config) => new Host(PRIVATE, { "/etc/serf@a/cluster.json": JSON.stringify(config) });
   const bind = "0.0.0.0:8000";
   const taken = /^Port \d+ is already in use by the cluster 'a'/;
@@ -152,7 +152,7 @@ Deno.test("init reserves the gossip port of another cluster, and its RPC port un
   await hostWith({ bind, rpc_addr: "127.0.0.1:8001" }).refuses(["-port=8001"], taken);
 });
 
-Deno.test("the secret carries a port other than 7946 to the next host", async () => {
+Deno.test("the join secret passes a non-default port on to the next host", async () => {
   const first = new Host(PRIVATE);
   const secret = await first.init("-port=8000", "-access=group");
   match(secret, /^This host uses the port 8000\./m);
@@ -197,7 +197,7 @@ Deno.test("init -format=json names the unit, and asks for a restart until the ag
   deepEqual(await outcome("-dir=/d"), [undefined, true, true]);
 });
 
-Deno.test("init judges the address that the agent would keep from its snapshot", async () => {
+Deno.test("init refuses a container bridge address that the agent would restore from its snapshot", async () => {
   const host = new Host(RENTED, { "/var/lib/serf/snapshot": "alive: web1 172.17.0.1:7946\n" });
   const labelled = { interfaceName: "eth0", label: "eth0:1", host: "10.0.0.5", prefixLength: 24 };
   const interfaces = [...host.interfaces(), labelled];

@@ -12,19 +12,19 @@ const INVITATION: Invitation = {
 const SECRET =
   "serf1:WyJBQUVDQXdRRkJnY0lDUW9MREEwT0R4QVJFaE1VRlJZWEdCa2FHeHdkSGg4PSIsIndhbiIsIlrDvHJpY2ggXCIxXCIiLCIxMC4wLjAuMTo3OTQ2IiwiW2ZkMDA6OjJdOjgwMDAiXQ==:605f8cdc";
 
-Deno.test("a secret has the key, the profile, the label and the addresses", () => {
+Deno.test("a join secret contains the key, the profile, the label and the addresses", () => {
   equal(encodeSecret(INVITATION), SECRET);
   deepEqual(decodeSecret(SECRET), INVITATION);
 });
 
-Deno.test("a secret can have quotes, other text and line breaks", () => {
+Deno.test("a join secret is accepted with quotes, surrounding text and line breaks", () => {
   const wrapped = SECRET.replace(/.{40}/g, "$&\r\n  ");
   for (const text of [` ${SECRET}\r`, `"${SECRET}"`, `Paste this:\n${SECRET}\nadded later\n`, wrapped]) {
     deepEqual(decodeSecret(text), INVITATION, text);
   }
 });
 
-Deno.test("each cut, each lost character and each changed one is noticed", () => {
+Deno.test("a join secret is rejected if it is truncated, or if any character is missing or changed", () => {
   for (let at = 0; at < SECRET.length; at++) {
     const before = SECRET.slice(0, at);
     const after = SECRET.slice(at + 1);
@@ -35,12 +35,12 @@ Deno.test("each cut, each lost character and each changed one is noticed", () =>
   }
 });
 
-Deno.test("a secret without an address, and one of a later version, are refused", () => {
+Deno.test("a join secret is rejected if it has no address or comes from a newer version", () => {
   throws(() => decodeSecret(encodeSecret({ ...INVITATION, addresses: [] })), /incomplete or damaged/);
   throws(() => decodeSecret(SECRET.replace("serf1", "serf4")), /newer version/);
 });
 
-Deno.test("a secret carries -access=group, and no changed digit removes that", () => {
+Deno.test("a join secret carries -access=group, which cannot be removed by editing its version digit", () => {
   const restricted = { ...INVITATION, isRestricted: true };
   const secret = encodeSecret(restricted);
   equal(secret, SECRET.replace("serf1", "serf2").replace("605f8cdc", "dd65ee12"));
@@ -48,7 +48,7 @@ Deno.test("a secret carries -access=group, and no changed digit removes that", (
   throws(() => decodeSecret(secret.replace("serf2", "serf1")), /incomplete or damaged/);
 });
 
-Deno.test("a secret is found in JSON, in Markdown, in a quoted mail, and after hosts with similar names", () => {
+Deno.test("a join secret is found in JSON, in Markdown, in a quoted email, and after host names such as serf1", () => {
   const texts = [
     `serf1: ok\nserf3: ${JSON.stringify({ stdout: `paste this secret:\n${SECRET}` })}`,
     JSON.stringify(JSON.stringify(SECRET.replace(/.{40}/g, "$&\r\n"))),
@@ -63,7 +63,7 @@ Deno.test("a secret is found in JSON, in Markdown, in a quoted mail, and after h
   equal(hasWholeSecret(`${SECRET.slice(0, -1)}\n`), false);
 });
 
-Deno.test("a secret carries the name and the port of a cluster, and no name that leads to another directory", () => {
+Deno.test("a join secret carries the cluster's name and port, and is rejected if either is invalid", () => {
   for (const named of [{ cluster: "cache", port: 20_001 }, { cluster: "a_1", port: 1, isRestricted: true }]) {
     const secret = encodeSecret({ ...INVITATION, ...named });
     equal(secret.slice(0, 6), "serf3:");

@@ -21,11 +21,11 @@ async function tryServer(read: StreamConnection["read"]): Promise<[string | unde
   return [trial!.fault, isClosed];
 }
 
-Deno.test("tryAddresses() does not wait for ever for a server that says nothing", async () => {
+Deno.test("tryAddresses() gives up on a server that never responds", async () => {
   deepEqual(await tryServer(() => new Promise(() => {})), [FAULTS.silent, true]);
 });
 
-Deno.test("tryAddresses() does not take another program for an agent with another key", async () => {
+Deno.test("tryAddresses() does not mistake another program for an agent with a different key", async () => {
   const greeting = new TextEncoder().encode("SSH-2.0-OpenSSH_9.2\r\n");
   deepEqual(await tryServer(() => Promise.resolve(greeting)), [FAULTS.noAgent, true]);
 });
