@@ -23,7 +23,7 @@ function agents(hosts: Record<string, string[]>) {
 
 for (const option of ["retryJoin", "startJoin"] as const) {
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
-    Deno.test(`serf agent finds a server by its name in ${option} again, after it returned from a ${signal} at a new address`, async () => {
+    Deno.test(`serf agent resolves a name in ${option} again when the server returns at a new address after ${signal}`, async () => {
       const hosts = { server: ["10.1.0.1"] };
       const start = agents(hosts);
       const server = start({ nodeName: "server", bind: "10.1.0.1" });
@@ -46,7 +46,7 @@ for (const option of ["retryJoin", "startJoin"] as const) {
   }
 }
 
-Deno.test("serf agent joins the addresses of join_command, also when it is isolated later, and ends the command with itself", async () => {
+Deno.test("serf agent runs join_command at startup and whenever it is isolated, and stops the command at shutdown", async () => {
   const start = agents({});
   const server = start({ nodeName: "server", bind: "10.1.0.1" });
   const worker = start({ nodeName: "worker", bind: "10.1.0.2", joinCommand: "find-peers --token=s3cret" });
@@ -84,7 +84,7 @@ Deno.test("serf agent joins the addresses of join_command, also when it is isola
   ok(worker.platform.output.endsWith("agent: shutdown complete\n"), worker.platform.output);
 });
 
-Deno.test("serf agent joins the addresses of retryJoin while join_command hangs, also when it is isolated later", async () => {
+Deno.test("serf agent joins the addresses of retryJoin while join_command hangs, both at startup and when it is isolated later", async () => {
   const start = agents({});
   const worker = start({
     nodeName: "worker",
@@ -103,7 +103,7 @@ Deno.test("serf agent joins the addresses of retryJoin while join_command hangs,
   await worker.end("SIGTERM");
 });
 
-Deno.test("serf agent says why neither retryJoin nor join_command has led to another member", async () => {
+Deno.test("serf agent logs both reasons when retryJoin and join_command fail", async () => {
   const { platform, end } = agents({})({
     nodeName: "worker",
     bind: "10.1.0.2",

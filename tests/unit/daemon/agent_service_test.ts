@@ -35,7 +35,7 @@ Deno.test("serf agent tells systemd when it is ready, reloads and stops", async 
   equal(platform.simClock.armedCount, 0);
 });
 
-Deno.test("serf agent ends at a signal while a reload waits for a disk or for DNS", async () => {
+Deno.test("serf agent exits on a signal even while a reload waits for a disk or for DNS", async () => {
   for (const config of ['{"tags":{"x":"1"}}', '{"advertise":"slow"}']) {
     for (const signal of ["SIGTERM", "SIGINT"] as const) {
       const files = { "/c": '{"tags_file":"/t"}' };
@@ -57,7 +57,7 @@ Deno.test("serf agent ends at a signal while a reload waits for a disk or for DN
   }
 });
 
-Deno.test("serf agent is ready again after the last of two reloads, which a following SIGTERM obeys", async () => {
+Deno.test("serf agent reports ready only after the last of two reloads, and a SIGTERM right after a reload uses the new options", async () => {
   const { platform, messages, exit } = startService({ configPaths: ["/c"] }, { files: { "/c": "{}" } });
   await pass(platform, 1_500);
   messages.splice(0);
@@ -109,7 +109,7 @@ Deno.test("serf agent shows failed members in its status, and none that left", a
   await inTime(first.platform, first.exit);
 });
 
-Deno.test("serf agent sends signs of life in half of the watchdog's time", async () => {
+Deno.test("serf agent pings systemd's watchdog at half the watchdog timeout", async () => {
   const { platform, messages, exit } = startService({}, {}, { WATCHDOG_USEC: "20000000" });
   await pass(platform, 31_000);
   deepEqual(messages.filter((message) => message === "WATCHDOG=1").length, 3);
@@ -126,7 +126,7 @@ Deno.test("serf agent starts if the service manager cannot be reached", async ()
   equal(await inTime(platform, exit), 0);
 });
 
-Deno.test("serf agent: a faulty configuration has an exit code that systemd does not retry, other faults may pass", async () => {
+Deno.test("under systemd, serf agent exits with 78 for an invalid configuration, and with 1 for errors that may be temporary", async () => {
   const bare = { bareInterfaces: [], hosts: {} };
   const cases: [CommandLine, FakeWorld, number][] = [
     [{ profile: "x" }, {}, 78],
@@ -148,7 +148,7 @@ Deno.test("serf agent: a faulty configuration has an exit code that systemd does
   }
 });
 
-Deno.test("serf agent waits for running handlers before it ends under systemd, and a further signal ends that", async () => {
+Deno.test("under systemd, serf agent waits for running handlers before it exits, unless it gets a second signal", async () => {
   for (const isPatient of [true, false]) {
     const { platform, exit } = startService({ eventHandlers: ["member-join=drain"] });
     await pass(platform, 1_500);
@@ -163,7 +163,7 @@ Deno.test("serf agent waits for running handlers before it ends under systemd, a
   }
 });
 
-Deno.test("serf agent does not wait for handlers outside of a service: they continue without it", async () => {
+Deno.test("outside a service, serf agent exits without waiting for its handlers, and leaves them running", async () => {
   const { platform, exit } = startService({ eventHandlers: ["member-join=drain"] }, {}, {
     NOTIFY_SOCKET: "",
   });
@@ -173,7 +173,7 @@ Deno.test("serf agent does not wait for handlers outside of a service: they cont
   equal(platform.scripts.length, 1);
 });
 
-Deno.test("serf agent waits for running handlers in a container, which ends with the agent", async () => {
+Deno.test("in a container, serf agent waits for running handlers before it exits", async () => {
   const environment = { NOTIFY_SOCKET: "", container: "oci" };
   const { platform, exit } = startService({ eventHandlers: ["member-join=drain"] }, {}, environment);
   await pass(platform, 1_500);

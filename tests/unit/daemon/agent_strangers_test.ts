@@ -38,7 +38,7 @@ async function afterStop(workerFlags: CommandLine, seedFlags: CommandLine = {}, 
 }
 
 for (const address of [SEED, `${SEED}:7946`, `seed/${SEED}`]) {
-  Deno.test(`serf agent -join=${address} joins the address later only under the name that was there`, async () => {
+  Deno.test(`serf agent -join=${address} rejoins that address only if the agent there still has the same name`, async () => {
     const { worker, isJoined } = await afterStop({ startJoin: [address] });
     equal(await isJoined("stranger"), false);
     match(worker.platform.output, /Failed to join 10.1.0.1:7946: the agent there does not answer as seed/);
@@ -47,7 +47,7 @@ for (const address of [SEED, `${SEED}:7946`, `seed/${SEED}`]) {
   });
 }
 
-Deno.test("serf agent remembers the name at an address of -join after the member was removed from its list", async () => {
+Deno.test("serf agent remembers which member was at a -join address, even after that member is reaped", async () => {
   const { worker, isJoined } = await afterStop({ startJoin: [SEED], reconnectTimeoutMs: 1_000 }, {}, 40_000);
   match(worker.platform.output, /EventMemberReap: seed/);
   equal(await isJoined("stranger"), false);
@@ -55,14 +55,14 @@ Deno.test("serf agent remembers the name at an address of -join after the member
   await worker.leave();
 });
 
-Deno.test("serf agent asks an address of -join that no member advertises for the members that it knows", async () => {
+Deno.test("serf agent rejoins a known member, but not a stranger, at a -join address that no member advertises", async () => {
   const { worker, isJoined } = await afterStop({ startJoin: [SEED] }, { advertise: "10.1.0.9" });
   equal(await isJoined("stranger"), false);
   ok(await isJoined("seed"), worker.platform.output);
   await worker.leave();
 });
 
-Deno.test("serf agent does not ask an address of -join that no member advertises for a member that left", async () => {
+Deno.test("serf agent does not rejoin a member that left through a -join address that no member advertises", async () => {
   const { worker, isJoined } = await afterStop({ startJoin: [SEED] }, {
     advertise: "10.1.0.9",
     leaveOnTerminate: true,
@@ -74,7 +74,7 @@ Deno.test("serf agent does not ask an address of -join that no member advertises
 for (
   const flags of [{ startJoin: ["seed"] }, { retryJoin: [SEED] }, { retryJoin: [SEED], startJoin: [SEED] }]
 ) {
-  Deno.test(`serf agent with ${JSON.stringify(flags)} joins any agent there`, async () => {
+  Deno.test(`serf agent with ${JSON.stringify(flags)} joins a replacement for the seed that has a different name`, async () => {
     const { worker, isJoined } = await afterStop(flags, { leaveOnTerminate: "retryJoin" in flags });
     ok(await isJoined("successor"), worker.platform.output);
     await worker.leave();

@@ -42,7 +42,7 @@ function create() {
   return { process, collector };
 }
 
-Deno.test("IdleCollector collects the garbage of the start once", () => {
+Deno.test("IdleCollector collects garbage once after startup", () => {
   const process = new FakeProcess();
   process.residentBytes = 58 * MIB;
   new IdleCollector(process, () => false);
@@ -69,7 +69,7 @@ Deno.test("IdleCollector collects the garbage that checks leave over time, witho
   ok(process.collections <= 15, `${process.collections} collections`);
 });
 
-Deno.test("IdleCollector compacts the heap when collections have left 8 MiB, and not again for what is in use", () => {
+Deno.test("IdleCollector compacts the heap each time memory has grown by 8 MiB despite ordinary collections", () => {
   const { process } = create();
   const thoroughAt = [];
   process.collectGarbage = (isThorough) => void (isThorough && thoroughAt.push(process.residentBytes / MIB));
@@ -80,7 +80,7 @@ Deno.test("IdleCollector compacts the heap when collections have left 8 MiB, and
   deepEqual(thoroughAt, [59, 68]);
 });
 
-Deno.test("IdleCollector sees growth also after the system has taken back pages of the executable", () => {
+Deno.test("IdleCollector notices growth even after the system has reclaimed some of the process's memory", () => {
   const { process } = create();
   process.residentBytes = 30 * MIB;
   process.run(8);
@@ -89,7 +89,7 @@ Deno.test("IdleCollector sees growth also after the system has taken back pages 
   deepEqual(process.collections, 1);
 });
 
-Deno.test("IdleCollector waits until the agent rests", () => {
+Deno.test("IdleCollector waits until the agent is idle", () => {
   const { process } = create();
   process.residentBytes = 70 * MIB;
   for (let i = 0; i < 5; i++) process.run(400);
@@ -98,7 +98,7 @@ Deno.test("IdleCollector waits until the agent rests", () => {
   deepEqual(process.collections, 1);
 });
 
-Deno.test("IdleCollector does not collect after small growth, nor a large heap", () => {
+Deno.test("IdleCollector does not collect after small growth, or if the heap is large", () => {
   const { process } = create();
   process.residentBytes = 51 * MIB;
   process.run(8);

@@ -73,7 +73,7 @@ Deno.test("serf reload applies the files, and names the options that need a rest
   deepEqual([...member!.tags], [["x", "1"]]);
 });
 
-Deno.test("serf reload fails with every reason for which the agent refuses", async () => {
+Deno.test("serf reload fails, and prints every reason why the agent refused the reload", async () => {
   await using host = new Host({ rpc_auth: "t" });
   await pass(host.platform, 100);
   const cases: [object, RegExp][] = [
@@ -93,7 +93,7 @@ Deno.test("serf reload fails with every reason for which the agent refuses", asy
   }
 });
 
-Deno.test("the history of a failed reload does not show the command of a handler to the role read", async () => {
+Deno.test("the history entry for a failed reload does not reveal a handler's command to the read role", async () => {
   const tokens = { rpc_auth: "t", read_tokens: { screen: "r" } };
   await using host = new Host(tokens);
   await pass(host.platform, 100);
@@ -112,7 +112,7 @@ Deno.test("the history of a failed reload does not show the command of a handler
   ]);
 });
 
-Deno.test("serf reload needs the role admin", async () => {
+Deno.test("serf reload needs the admin role", async () => {
   await using host = new Host({ write_tokens: { ci: "w" } });
   for (
     const [token, reason] of [["w", /Permission denied: reload needs/], [
@@ -127,7 +127,7 @@ Deno.test("serf reload needs the role admin", async () => {
   ok(!host.platform.output.includes("Reloading"));
 });
 
-Deno.test("a client whose reload revokes its token gets this reply, and no other", async () => {
+Deno.test("a client whose reload revokes its own token gets the reply to the reload, and is then disconnected", async () => {
   for (const [config, token] of [[{ rpc_auth: "old" }, "old"], [{}, ""]] as const) {
     await using host = new Host(config);
     const { platform } = host;
@@ -143,7 +143,7 @@ Deno.test("a client whose reload revokes its token gets this reply, and no other
   }
 });
 
-Deno.test("reloads run one at a time, and those that wait share one", async () => {
+Deno.test("reloads run one at a time, and waiting requests are combined into a single reload", async () => {
   await using host = new Host({});
   const { platform } = host;
   const lookup = Promise.withResolvers<string[]>();
@@ -162,7 +162,7 @@ Deno.test("reloads run one at a time, and those that wait share one", async () =
   equal((await inTime(platform, clients[0].members()))[0]!.tags.get("x"), "2");
 });
 
-Deno.test("under systemd, a socket for the agent's user reloads without a token, and does nothing else", async () => {
+Deno.test("under systemd, the agent's user can reload without a token through a private socket that rejects other commands", async () => {
   await using host = new Host({ rpc_auth: "t" }, {
     NOTIFY_SOCKET: "/notify",
     RUNTIME_DIRECTORY: "/run/serf",

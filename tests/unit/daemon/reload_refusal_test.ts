@@ -80,7 +80,7 @@ Deno.test("a reload that finds no file is refused, unless the agent had none", a
   }
 });
 
-Deno.test("a protection that a reload has added stays, and a reload can replace it", async () => {
+Deno.test("tokens or allowed_networks that one reload added can be replaced by the next, but not removed", async () => {
   for (
     const [text, other] of [[TOKEN, '{"read_tokens":{"x":"y"}}'], [NETWORKS, NETWORKS.replace("8", "9")]]
   ) {

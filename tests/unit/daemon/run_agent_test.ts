@@ -112,7 +112,7 @@ Deno.test("runAgent() listens for RPC on a Unix socket with the configured mode"
   );
 });
 
-Deno.test("runAgent() ignores signals without a function, such as SIGALRM", async () => {
+Deno.test("runAgent() ignores signals that it has no use for, such as SIGALRM", async () => {
   const { platform, exit, mark } = await start();
   for (const name of ["ALRM", "VTALRM", "PROF", "IO", "PWR", "XCPU", "XFSZ"] as const) {
     equal(platform.signal(`SIG${name}`), 1, name);
@@ -216,7 +216,7 @@ Deno.test("runAgent() joins before it prints its log", async () => {
   }
 });
 
-Deno.test("runAgent() prints its metrics at SIGUSR1 and SIGUSR2, also while it joins", async () => {
+Deno.test("runAgent() prints its metrics at SIGUSR1 and SIGUSR2, even while it is joining", async () => {
   const platform = new FakePlatform();
   const exit = run({ startJoin: ["10.9.9.9", "10.9.9.8"] }, platform);
   await pass(platform, 0);
@@ -246,7 +246,7 @@ Deno.test("runAgent(): a SIGHUP during the start causes a reload after the start
   equal(await inTime(platform, exit), 0);
 });
 
-Deno.test("runAgent(): SIGINT and SIGTERM end a start at once, with exit codes 130 and 143", async () => {
+Deno.test("runAgent(): SIGINT and SIGTERM abort startup immediately, with exit codes 130 and 143", async () => {
   for (const [name, code, text] of [["SIGINT", 130, "interrupt"], ["SIGTERM", 143, "terminated"]] as const) {
     const platform = new FakePlatform();
     const exit = run({ startJoin: ["10.9.9.9"] }, platform);
@@ -359,7 +359,7 @@ Deno.test("runAgent() exits with 1 after the last attempt of -retry-join", async
   ok(output.endsWith("    T [INFO] agent: shutdown complete\n"));
 });
 
-Deno.test("runAgent() says what to check if a member with another label ends the join at the start", async () => {
+Deno.test("runAgent() suggests checking the label if a member with another label rejects the initial join", async () => {
   const { platform: other } = await start({ nodeName: "other", bind: "10.1.0.2", label: "staging" });
   const platform = new FakePlatform({ network: other.network });
   equal(await inTime(platform, run({ startJoin: ["10.1.0.2"] }, platform)), 1);

@@ -33,7 +33,7 @@ function testShell(name: string, fn: () => Promise<void>): void {
 const NONE = /^Error: join_command printed no address$/;
 
 testShell(
-  "JoinCommand reads one address a line, in the forms of retry_join",
+  "JoinCommand reads one address per line, in the formats that retry_join accepts",
   async () => {
     const text =
       "10.0.0.1\\r\\n\\r\\n# comment\\n  web1:7000 # rack 2\\n[::1]:7946\\nfd00::1\\nmy node/10.0.0.2\\n";
@@ -52,7 +52,7 @@ testShell(
 );
 
 testShell(
-  "JoinCommand names a line that is no address once, and not the arguments of the command",
+  "JoinCommand logs a line that is not an address only once, and redacts the command's arguments",
   async () => {
     const { command, logger, world } = joinCommand(
       `printf '%s\\n' 'no: s3cret' '{"ip":' http://10.0.0.1/ 10.0.0.1:x /10.0.0.1 10.0.0.2; : --token=s3cret`,
@@ -82,7 +82,7 @@ testShell(
 );
 
 testShell(
-  "JoinCommand takes no plain words of a failed command for hosts, whatever their language",
+  "JoinCommand does not mistake a failed command's error message for host names, even if it is not in English",
   async () => {
     const { command } = joinCommand("printf '%s\\n' 'verbindung abgelehnt' alpha 'web1 10.0.0.1'; exit 1");
     deepEqual(await command.addresses(), ["alpha", "web1", "10.0.0.1"]);
@@ -106,7 +106,7 @@ testShell("JoinCommand logs the error of a command that prints no address and ex
 });
 
 testShell(
-  "JoinCommand ends a command after 30 s, and uses the complete lines that it has printed",
+  "JoinCommand stops a command after 30 s, and uses the complete lines that it has printed",
   async () => {
     const { command, clock, logger, world } = joinCommand("printf '10.0.0.1\\n10.0.0.'; sleep 1000");
     const [first, second] = [command.addresses(), command.addresses()];
@@ -119,7 +119,7 @@ testShell(
   },
 );
 
-testShell("JoinCommand ends a command that prints without end, and uses 256 addresses", async () => {
+testShell("JoinCommand stops a command that prints endlessly, and uses the first 256 addresses", async () => {
   const { command, logger } = joinCommand("seq -f 10.0.0.%.0f 100000000");
   const addresses = await command.addresses();
   deepEqual([addresses.length, addresses.at(-1)], [256, "10.0.0.256"]);
@@ -129,7 +129,7 @@ testShell("JoinCommand ends a command that prints without end, and uses 256 addr
   ]);
 });
 
-testShell("JoinCommand uses the start of one line without end", async () => {
+testShell("JoinCommand uses the first 256 addresses of an endless line", async () => {
   const addresses = await joinCommand("seq -s , -f web%.0f 100000000").command.addresses();
   deepEqual([addresses.length, addresses.at(-1)], [256, "web256"]);
 });
@@ -145,7 +145,7 @@ async function printing(output: string): Promise<[addresses: readonly string[], 
   return [await command.addresses().catch(() => []), logger.lines.length];
 }
 
-Deno.test("JoinCommand reads addresses as tools print them", async () => {
+Deno.test("JoinCommand reads addresses from common output formats, such as JSON, YAML and comma-separated lists", async () => {
   for (
     const output of [
       "10.0.0.1 10.0.0.2",
@@ -175,7 +175,7 @@ Deno.test("JoinCommand reads addresses as tools print them", async () => {
   deepEqual(await printing("fd00::1/128,fd00::2/64"), [["fd00::1", "fd00::2"], 0]);
 });
 
-Deno.test("JoinCommand joins no word of a message, and no network", async () => {
+Deno.test("JoinCommand does not mistake error messages or network ranges for addresses", async () => {
   for (
     const output of [
       "No resources found",
@@ -198,7 +198,7 @@ Deno.test("JoinCommand joins no word of a message, and no network", async () => 
   ) deepEqual(await printing(output), [[], 1], output);
 });
 
-testShell("JoinCommand.stop() ends the command, and nothing is joined or logged any more", async () => {
+testShell("JoinCommand.stop() kills the command, and nothing is joined or logged any more", async () => {
   const { command, clock, logger } = joinCommand("echo 10.0.0.1; sleep 1000");
   const joining = command.addresses();
   command.stop();
@@ -206,7 +206,7 @@ testShell("JoinCommand.stop() ends the command, and nothing is joined or logged 
   deepEqual([logger.lines, clock.armedCount], [[], 0]);
 });
 
-Deno.test("JoinCommand gives up after 40 s if the system cannot end a command, and does not start it again", async () => {
+Deno.test("JoinCommand gives up after 40 s if the system cannot kill a command, and does not start it again", async () => {
   const clock = new SimClock();
   let runs = 0;
   const runScript = () => {

@@ -42,7 +42,7 @@ for (const flags of [{ retryJoin: SEEDS }, { retryJoin: ["seeds"] }, { joinComma
   });
 }
 
-Deno.test("after 15 minutes, IP addresses are no longer joined, and the doctor names the one that answers", async () => {
+Deno.test("an agent stops retrying IP addresses after 15 minutes, and the doctor reports a separate cluster at one of them", async () => {
   const { site, agents, lists } = await twoRacks({ retryJoin: [...SEEDS, "10.1.0.9"] }, 920);
   deepEqual(await findingsOf(site, agents[1]!), [{
     code: "clusters-separate",
@@ -55,14 +55,14 @@ Deno.test("after 15 minutes, IP addresses are no longer joined, and the doctor n
   deepEqual(lists(), ["a b", "a b", "c d", "c d"], "the doctor joins nobody");
 });
 
-Deno.test("with keep_joining false, the racks stay apart, and the doctor also looks at names", async () => {
+Deno.test("with keep_joining off, two racks stay separate clusters, and the doctor reports the other one", async () => {
   const { site, agents, lists } = await twoRacks({ retryJoin: ["seeds", ...SEEDS], keepJoining: false }, 20);
   deepEqual(lists(), ["a b", "a b", "c d", "c d"]);
   equal(site.questions.splice(0).length <= 12, true, "names are asked only while an agent is alone");
   deepEqual((await findingsOf(site, agents[3]!)).map(({ members }) => members), [["10.1.0.1:7946"]]);
 });
 
-Deno.test("the doctor names a member of the library in another cluster, but no agent with another label", async () => {
+Deno.test("the doctor reports a library member outside the cluster at a retry_join address, but not an agent with another label", async () => {
   const site = new Site();
   const retryJoin = ["10.1.0.1", "10.1.0.3", "10.1.0.4"];
   const a = await site.agent("a", "10.1.0.1", { retryJoin, keepJoining: false });
@@ -75,7 +75,7 @@ Deno.test("the doctor names a member of the library in another cluster, but no a
   ]]);
 });
 
-Deno.test("pairs of pods that DNS gave only a part of the addresses merge, and lose no event", async () => {
+Deno.test("pods that formed separate clusters from partial DNS answers merge later, without losing events", async () => {
   const site = new Site();
   const pods = [];
   for (let i = 0; i < 6; i++) {
@@ -110,7 +110,7 @@ Deno.test("two workers find their server by name, after it has returned at a new
   equal(returned.names(), "server worker2 worker3");
 });
 
-Deno.test("members with the same command share its runs, and another takes over when the first one has ended", async () => {
+Deno.test("members with the same join_command share the work of running it, and the search continues when one stops", async () => {
   const site = new Site();
   const agents = [];
   site.dns["cloud"] = site.dns["other"] = ["10.1.0.1"];
@@ -132,7 +132,7 @@ Deno.test("members with the same command share its runs, and another takes over 
   equal(late.names().split(" ").length, 12);
 });
 
-Deno.test("a cluster merges although DNS fails for the member that searches for all", async () => {
+Deno.test("clusters merge even if DNS fails on the member that searches on behalf of the others", async () => {
   const site = new Site();
   site.dns["seeds"] = ["10.1.0.1"];
   const first = await site.agent("a", "10.1.0.1", { retryJoin: ["seeds"] });
@@ -144,7 +144,7 @@ Deno.test("a cluster merges although DNS fails for the member that searches for 
   equal(first.names(), "a b c");
 });
 
-Deno.test("a search joins no member again, and no stranger at an IP address that has answered", async () => {
+Deno.test("keep_joining does not rejoin current members, or join a stranger at an IP address that it has already reached", async () => {
   const site = new Site();
   const flags = { retryJoin: ["seeds", "10.1.0.3"] };
   site.dns["seeds"] = ["10.1.0.1", "10.1.0.2"];
@@ -161,7 +161,7 @@ Deno.test("a search joins no member again, and no stranger at an IP address that
   equal(a.agent.serf.lamportTimes.member, member, "each join would be announced");
 });
 
-Deno.test("a search joins no stranger at the IP address of a former member, also while another address is silent", async () => {
+Deno.test("keep_joining does not join a stranger at a former member's IP address, even while another address is unreachable", async () => {
   const site = new Site();
   await site.agent("a", "10.1.0.1");
   await site.agent("b", "10.1.0.2", { retryJoin: ["10.1.0.1", "10.1.0.3", "10.1.0.9"] });
@@ -174,7 +174,7 @@ Deno.test("a search joins no stranger at the IP address of a former member, also
   equal(stranger.names(), "stranger");
 });
 
-Deno.test("a search finds a successor at the address of a member that an earlier search has found", async () => {
+Deno.test("keep_joining finds a replacement host at an address where it found a member before", async () => {
   const site = new Site();
   const ips = Array.from({ length: 10 }, (_, i) => `10.1.0.${i + 2}`);
   site.dns["all"] = ["10.1.0.1"];
@@ -196,7 +196,7 @@ Deno.test("a search finds a successor at the address of a member that an earlier
 });
 
 for (const keepJoining of [undefined, false]) {
-  Deno.test(`members of the library with keepJoining ${keepJoining} in two racks`, async () => {
+  Deno.test(`library members in two racks merge after a partition unless keepJoining is false: it is ${keepJoining}`, async () => {
     const site = new Site();
     const members = [];
     site.dns["far"] = ["10.1.0.3"];
@@ -228,7 +228,7 @@ function siteWithSilentName(): Site {
 }
 
 for (const flags of BESIDE_SILENT_DNS) {
-  Deno.test(`an address does not wait for a silent DNS server: ${JSON.stringify(flags)}`, async () => {
+  Deno.test(`an IP address is joined without waiting for an unresponsive DNS server: ${JSON.stringify(flags)}`, async () => {
     const site = siteWithSilentName();
     await site.agent("server", "10.1.0.1");
     const worker = await site.agent("worker", "10.1.0.2", flags);
@@ -237,7 +237,7 @@ for (const flags of BESIDE_SILENT_DNS) {
   });
 }
 
-Deno.test("an address is tried again while DNS is still silent, and the name is asked only once", async () => {
+Deno.test("an IP address is retried while a DNS lookup hangs, and the lookup is not repeated", async () => {
   const site = siteWithSilentName();
   const worker = await site.agent("worker", "10.1.0.2", { retryJoin: ["silent", "10.1.0.1"] });
   await site.run(2);
@@ -248,7 +248,7 @@ Deno.test("an address is tried again while DNS is still silent, and the name is 
   match(worker.host.output, /Join completed\. Synced with 1 initial agents/);
 });
 
-Deno.test("systemd and a program of the library do not wait for a silent DNS server", async () => {
+Deno.test("an unresponsive DNS server delays neither the ready notification to systemd nor the start of a library member", async () => {
   const site = siteWithSilentName();
   const host = new Host(site, "10.1.0.2");
   const told: string[] = [];

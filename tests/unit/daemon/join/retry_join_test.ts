@@ -13,7 +13,7 @@ async function retrying(retryMaxAttempts: number) {
   return { site, host, agent, lines: () => host.output.match(/\[\w+\] agent: Join.*/g) ?? [] };
 }
 
-Deno.test("retry_join tries at once, then at every interval until it succeeds, also if others have joined the agent", async () => {
+Deno.test("retry_join tries at once, then at every interval until it succeeds, even if others have joined the agent", async () => {
   const { site, lines } = await retrying(0);
   await site.agent("b", "10.1.0.2", { startJoin: ["10.1.0.1"] });
   await site.run(19);
@@ -32,7 +32,7 @@ Deno.test("retry_join tries at once, then at every interval until it succeeds, a
   equal(site.questions.length, 3);
 });
 
-Deno.test("retry_join is completed by an attempt between two intervals, and the agent is then ready", async () => {
+Deno.test("retry_join completes as soon as an extra attempt between two intervals succeeds", async () => {
   const { site, lines, agent } = await retrying(1);
   site.dns["x"] = ["10.1.0.1"];
   await site.run(2);
@@ -41,7 +41,7 @@ Deno.test("retry_join is completed by an attempt between two intervals, and the 
   deepEqual(lines().slice(2), ["[INFO] agent: Join completed. Synced with 1 initial agents"]);
 });
 
-Deno.test("retry_join ends the agent after retry_max_attempts intervals, however often it has tried in between", async () => {
+Deno.test("retry_join shuts the agent down after retry_max_attempts intervals, not counting the attempts in between", async () => {
   const { site, lines, agent } = await retrying(2);
   await site.run(39);
   equal(agent.serf.state, "alive");
@@ -56,7 +56,7 @@ Deno.test("retry_join: a negative retry_max_attempts means no limit", async () =
   equal(lines().length, 20);
 });
 
-Deno.test("retry_join makes no further attempts after the agent's end, also if that comes during an attempt", async () => {
+Deno.test("retry_join stops trying when the agent shuts down, even in the middle of an attempt", async () => {
   const site = new Site();
   site.silentNames.add("x");
   const { host } = await site.agent("a", "10.1.0.1", { retryJoin: ["x"] });

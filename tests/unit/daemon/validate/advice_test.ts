@@ -11,7 +11,7 @@ async function validate(json: string): Promise<string> {
   return findings.map((finding) => findingText(finding).replace(/^\/c.serf:1: (warning: )?/, "")).join("\n");
 }
 
-Deno.test("an unknown event in the text of a handler has advice", async () => {
+Deno.test("validate suggests a fix for an unknown event in a string handler", async () => {
   const cases = [
     ["member-joined=x", "Did you mean 'member-join'?"],
     ["Member-Join=x", "Did you mean 'member-join'?"],
@@ -31,7 +31,7 @@ Deno.test("an unknown event in the text of a handler has advice", async () => {
   }
 });
 
-Deno.test("a value of the wrong type, and an address that cannot exist, have advice", async () => {
+Deno.test("validate suggests a fix for a value of the wrong type, and explains an invalid address", async () => {
   const cases = [
     ['{"retry_join":"10.0.0.1"}', 'retry_join: must be a list. Write it as ["10.0.0.1"]'],
     ['{"reconnect_timeout_by_tag":[]}', 'must be an object. Write it as {"role=pod": "5m"}'],
@@ -49,7 +49,7 @@ Deno.test("a value of the wrong type, and an address that cannot exist, have adv
   }
 });
 
-Deno.test("an unknown event in a flag has advice", async () => {
+Deno.test("the error for an unknown event in -event-handler suggests a fix", async () => {
   const platform = new FakePlatform({ files: { "/c": "{}" } });
   const fault = "Invalid event script: Event 'deploy' invoking 'x'";
   for (const configPaths of [[], ["/c"]]) {
@@ -61,7 +61,7 @@ Deno.test("an unknown event in a flag has advice", async () => {
   }
 });
 
-Deno.test("invalid JSON, as people type it, has advice", async () => {
+Deno.test("validate suggests a fix for common JSON syntax mistakes", async () => {
   const cases = [
     ['{"bind":"a" # x\n}', "JSON does not allow comments: remove the comment"],
     ['{// x\n"bind":"a"}', "JSON does not allow comments: remove the comment"],
@@ -80,7 +80,7 @@ Deno.test("invalid JSON, as people type it, has advice", async () => {
   for (const [json, advice] of cases) equal((await validate(json!)).split(". ").at(-1), advice, json);
 });
 
-Deno.test("the advice for a port in use follows from the cause, and not from words in the message", async () => {
+Deno.test("the advice for an address in use depends on the error's cause, not on the words in its message", async () => {
   const advise = (error) => configFailure(error, {}, new FakePlatform({}));
   const cause = new ListenError("unix", true, "listen unix /run/DNS/rpc: taken");
   deepEqual(await advise(new ServerError("-rpc-addr", "no start", { cause })), [

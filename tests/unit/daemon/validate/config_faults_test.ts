@@ -67,7 +67,7 @@ Deno.test("checkFiles() only warns of a wrong value that a later file overrides"
   deepEqual((await findings(files)).map((line) => line.slice(0, 13)), ["W 1 log_level"]);
 });
 
-Deno.test("checkFiles() reports all faults at once, with lines", async () => {
+Deno.test("checkFiles() reports all errors at once, with line numbers", async () => {
   const text = `{
   "retry_jion": ["x"],
   "log_level": "loud", "profile": "fast",
@@ -99,7 +99,7 @@ Deno.test("checkFiles() reports all faults at once, with lines", async () => {
   );
 });
 
-Deno.test("checkFiles() makes every check of a start", async () => {
+Deno.test("checkFiles() reports the errors that would stop an agent from starting", async () => {
   const cases: readonly (readonly [json: string, finding: string])[] = [
     ['{"event_handlers":["a","foo=b"]}', "event_handlers[1]: Invalid event script: Event 'foo' invoking 'b'"],
     [
@@ -158,7 +158,7 @@ Deno.test("checkFiles() reports a syntax error with its line, and goes on with t
   ]);
 });
 
-Deno.test("checkFiles() names the cause of ordinary mistakes, and the cure", async () => {
+Deno.test("checkFiles() explains common mistakes, and how to fix them", async () => {
   const cases: readonly (readonly [json: string, finding: string])[] = [
     ["", "F undefined undefined: the file is empty"],
     ['{\n"bind": "10.0.0.1",\n}', "F 2 undefined: remove the trailing comma"],
@@ -245,7 +245,7 @@ Deno.test("checkFiles() warns of files that the user of the service cannot use, 
   ]);
 });
 
-Deno.test("checkFiles() says how HashiCorp's agent keeps the key and the token after a rollback", async () => {
+Deno.test("checkFiles() says what to change so that HashiCorp's agent has the key and the token after a rollback", async () => {
   const write = (key: string) => `Before a rollback, set '${key}' in a .json file instead`;
   const refused = "HashiCorp's agent will not start with this setting.";
   const ignored =
@@ -328,7 +328,7 @@ Deno.test("checkFiles() reports a path through a link that an agent would not fo
   ]);
 });
 
-Deno.test("checkFiles() warns of secrets that every user can read, of corrected values, and before a rollback", async () => {
+Deno.test("checkFiles() warns of world-readable secrets, corrected values, and settings that would break a rollback", async () => {
   const files = {
     "/c.json": `{"rpc_auth":"x","mdns":{"disable_ipv6":true},"event_handlers":["x",{"command":"x"}]}`,
     "/d/c.json": `{"keyring_file":"/k"}`,
@@ -348,7 +348,7 @@ Deno.test("checkFiles() warns of secrets that every user can read, of corrected 
   ]);
 });
 
-Deno.test("checkFiles() warns of numbers that do not count as they are written", async () => {
+Deno.test("checkFiles() warns of fractional, negative and oversized numbers that are not used as written", async () => {
   const cases: readonly (readonly [json: string, finding: RegExp])[] = [
     ['{"gossip_nodes":2.5}', /^W 1 gossip_nodes: the fractional part of 2.5 .* the value is 2\./],
     ['{\n"Retry_Max_Attempts":15e-1}', /^W 2 Retry_Max_Attempts: the fractional part of 1.5 /],
@@ -392,7 +392,7 @@ Deno.test("checkFiles() warns of servers that other hosts could use without a to
   deepEqual(await findings('{"http_addr":":7380","rpc_addr":"[::1]:7373"}'), []);
 });
 
-Deno.test("serf validate prints one line for each fault, and fails if there is one", async () => {
+Deno.test("serf validate prints one line for each error, and fails if there is one", async () => {
   const run = async (json: string, args = ["-config-file=/c"]) => {
     const platform = new FakePlatform({ files: { "/c": json } });
     const code = await runCli(["validate", ...args], platform);
@@ -434,7 +434,7 @@ Deno.test("checkFiles() gives one command for all state files that the service c
   ]);
 });
 
-Deno.test("checkFiles() finds the invalid items of a long list without a trial for each item", async () => {
+Deno.test("checkFiles() finds the invalid items of a long list without validating each item separately", async () => {
   const networks = Array.from(
     { length: 2_000 },
     (_, i) => i % 1_000 === 7 ? "x" : `10.${i >> 8}.${i % 256}.0/24`,

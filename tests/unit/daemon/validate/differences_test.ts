@@ -47,7 +47,7 @@ Deno.test("validate does not warn of handlers that run one at a time here too", 
   }
 });
 
-Deno.test("validate warns of 'advertise' without a port only if 'bind' has another port than 7946", async () => {
+Deno.test("validate warns of 'advertise' without a port only if 'bind' has a port other than 7946", async () => {
   const [warning] = await warnings({ "a.json": { bind: "[::1]:7000" }, "b.json": { advertise: "[::1]" } });
   match(warning, /^\/d\/b.json:1: warning: advertise: has no port\..* 7000 .* 7946\. Add the port/);
   for (const bind of ["", "127.0.0.1", "127.0.0.1:7946", "127.0.0.1:0"]) {
@@ -60,7 +60,7 @@ Deno.test("validate warns of 'advertise' without a port only if 'bind' has anoth
   deepEqual(await warnings(overridden), []);
 });
 
-Deno.test("validate warns of the missing metrics of Go, and of responses that HashiCorp's agent would cut", async () => {
+Deno.test("validate warns about statsd, statsite and large query responses, where HashiCorp's agent behaves differently", async () => {
   deepEqual(await placesOf({ statsd_addr: "127.0.0.1:8125" }), ["statsd_addr"]);
   deepEqual(await placesOf({ statsite_addr: "127.0.0.1:8125", statsd_addr: "" }), ["statsite_addr"]);
   const responding = (limit: number, handler: string) =>
@@ -70,13 +70,13 @@ Deno.test("validate warns of the missing metrics of Go, and of responses that Ha
   deepEqual(await responding(8_193, "user=a"), []);
 });
 
-Deno.test("validate warns of a .serf file that has only options of HashiCorp's, unless it is named", async () => {
+Deno.test("validate warns of a .serf file with only HashiCorp's options, unless its path is given explicitly", async () => {
   const files = { "old.serf": { node_name: "old", log_level: "warn" } };
   deepEqual((await warnings(files)).map((line) => line.split(": ")[0]), ["/d/old.serf"]);
   deepEqual(await warnings(files, ["/d/old.serf"]), []);
 });
 
-Deno.test("validate leaves these warnings out with -rollback, and for a configuration that is written for this agent", async () => {
+Deno.test("validate omits the warnings about differences from HashiCorp's agent with -rollback, or if our own options are in use", async () => {
   equal((await warnings({ "a.json": ALL })).length, 4);
   deepEqual(await warnings({ "a.json": ALL }, ["-rollback", "/d"]), []);
   deepEqual(await warnings({ "a.json": ALL, "cluster.json": { history_path: "/history" } }), []);

@@ -34,7 +34,7 @@ function changeKeys(host: Host, step: "install" | "use" | "remove", key: string)
   return ended(host, new Promise((resolve) => host.agent.keys[step](key, resolve)));
 }
 
-Deno.test("startFault() judges the files of this moment, and quotes no value", async () => {
+Deno.test("startFault() checks the config files as they are now, and never quotes their values", async () => {
   const [a] = await startPair();
   const cases: [object | string, RegExp][] = [
     ['{\n"rpc_auth": hunter2}', /^\/etc\/a.json:2 is not valid$/],
@@ -66,7 +66,7 @@ Deno.test("startFault() judges the files of this moment, and quotes no value", a
   deepEqual([a.files.writes, a.runs], [[], []]);
 });
 
-Deno.test("the doctor of another member warns of a fault, and remarks on a valid edit and an open agent", async () => {
+Deno.test("the doctor reports another member's invalid config file, pending edit and readable key", async () => {
   const [a, b] = await startPair();
   const codesAfter = async (changes: object) => {
     edit(a, changes);
@@ -81,7 +81,7 @@ Deno.test("the doctor of another member warns of a fault, and remarks on a valid
   deepEqual(await codesAfter({}), ["key-readable a"]);
 });
 
-Deno.test("requests of other members cause one trial in a second", async () => {
+Deno.test("an agent checks its next start about once a second, however often other members ask", async () => {
   const [a] = await startPair();
   let trials = 0;
   a.agent.inquiries.tryStart = () => {
@@ -95,7 +95,7 @@ Deno.test("requests of other members cause one trial in a second", async () => {
   ok(trials >= 4 && trials <= 6, `${trials}`);
 });
 
-Deno.test("a change of the keys names the member that it would cut off, now or at its next start", async () => {
+Deno.test("a key change names any member that it would cut off, either now or at that member's next start", async () => {
   const [a, b] = await startPair();
   const keyring = b.agent.serf.memberlist.keyring!;
   const { primary } = keyring;
@@ -112,7 +112,7 @@ Deno.test("a change of the keys names the member that it would cut off, now or a
   equal((await changeKeys(b, "remove", KEY)).messages.size, 0);
 });
 
-Deno.test("startFault() names a seed that is gone for good, and a directory for tokens that others can write", async () => {
+Deno.test("startFault() reports a start_join host that has been down for over ten minutes, and a token_dir that others can write to", async () => {
   const [a, b] = await startPair();
   edit(a, { start_join: ["10.1.0.2"] });
   b.agent.shutdown();

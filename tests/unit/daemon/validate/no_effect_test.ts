@@ -23,7 +23,7 @@ Deno.test("serf validate warns of empty values that do not override an earlier f
   deepEqual(await withoutEffect({ "/2.json": empty.replace('"0s"', '"1s"'), "/1.json": set }), []);
 });
 
-Deno.test("serf validate warns of a zero that leaves the default, and not of options that can be turned off", async () => {
+Deno.test("serf validate warns of a zero that only selects the default, but not of options that can be turned off", async () => {
   deepEqual(
     await withoutEffect({ "/c": '{"reconnect_timeout":"0s","retry_max_attempts":0,"log_level":""}' }),
     [
