@@ -135,7 +135,7 @@ function framed(message: Uint8Array): Uint8Array {
   return Uint8Array.of(message.length >> 8, message.length, ...message);
 }
 
-Deno.test("dns: allowed_networks applies to other hosts, over UDP and TCP, also after a reload", async () => {
+Deno.test("dns: allowed_networks applies to other hosts, over UDP and TCP, even after a reload", async () => {
   const world = new World(new FakeMembers().addService(2), { allowedNetworks: ["10.1.0.0/16"] });
   for (const host of ["10.1.2.3", "::ffff:10.1.2.3", "127.0.0.1", "::1", "10.0.0.1"]) {
     ok(world.send(host), host);
@@ -156,13 +156,13 @@ Deno.test("dns: allowed_networks applies to other hosts, over UDP and TCP, also 
   ok(world.send("10.2.0.1"));
 });
 
-Deno.test("dns: a server that every host can ask says so at its start", () => {
+Deno.test("dns: a server that is open to other hosts logs advice to set allowed_networks at startup", () => {
   const linesAt = (host: string) =>
     new World(new FakeMembers(), { host }).logger.matching("Set allowed_networks").length;
   deepEqual(["0.0.0.0", "10.0.0.1", "127.0.0.1", "::1"].map(linesAt), [1, 1, 0, 0]);
 });
 
-Deno.test("dns: beyond its budget, another host gets no more bytes than it sent, and is sent to TCP", async () => {
+Deno.test("dns: over its rate limit, a remote host gets truncated replies no larger than its queries, but can still use TCP", async () => {
   const world = new World(new FakeMembers().addService(100));
   const extraBytes = (count: number, hostOf: (i: number) => string) => {
     let sum = 0;
@@ -184,7 +184,7 @@ Deno.test("dns: beyond its budget, another host gets no more bytes than it sent,
   ok(extraBytes(1, () => "10.0.0.2") > 1_000);
 });
 
-Deno.test("dns: replies and fragments get no reply, and neither does garbage from the port of a service", () => {
+Deno.test("dns: the server ignores replies, incomplete headers, and garbage from a well-known port", () => {
   const world = new World(new FakeMembers().addService(1));
   const garbage = new TextEncoder().encode("!\"#$%&'()*+,-./0123456789");
   for (const bytes of [world.send("127.0.0.1")!, QUERY.slice(0, 11), new Uint8Array()]) {
@@ -196,7 +196,7 @@ Deno.test("dns: replies and fragments get no reply, and neither does garbage fro
   equal(world.server.counters.dropped.malformed, 4);
 });
 
-Deno.test("dns: an agent that is about to join does not deny names, for at most ten seconds", async () => {
+Deno.test("dns: until the agent has joined, unknown names get SERVFAIL instead of NXDOMAIN, for at most ten seconds", async () => {
   const members = new FakeMembers().set("own", "127.0.0.1");
   const [joining, lonely] = [members, new FakeMembers()].map((each) =>
     new World(each, { expectsMembers: true })

@@ -31,7 +31,7 @@ function shop(): FakeMembers {
     .set("db.example.com", "127.0.0.4", { role: "db", zone: "east", version: "1.2.3" });
 }
 
-Deno.test("dns: names of members, tags and services, in any letter case", () => {
+Deno.test("dns: the names of members, tags and services resolve, regardless of case", () => {
   const { find, ask } = serve(shop());
   equal(find("web1.node.serf"), "127.0.0.1");
   equal(find("web2.node.serf"), "127.0.0.2");
@@ -57,7 +57,7 @@ Deno.test("dns: names of members, tags and services, in any letter case", () => 
   equal(reply.answers[0]!.ttl, 0);
 });
 
-Deno.test("dns: SRV records have the members whose value is a port, and their addresses", () => {
+Deno.test("dns: an SRV answer lists the members whose tag value is a port, along with their addresses", () => {
   const members = shop().set("v6", "::1", { web: "65535" });
   for (const value of ["", "0", "65536", "080", "80 ", "-1", "8e1", "80\n"]) {
     members.set(`odd${members.membersRevision}`, "127.0.0.9", { web: value });
@@ -71,7 +71,7 @@ Deno.test("dns: SRV records have the members whose value is a port, and their ad
   ]);
 });
 
-Deno.test("dns: the target of an SRV record is a host name with the address of this member alone", () => {
+Deno.test("dns: an SRV record points to an addr name if the member's name is ambiguous or not a valid host name", () => {
   const names = [
     "with space",
     "caf\u00e9",
@@ -93,7 +93,7 @@ Deno.test("dns: the target of an SRV record is a host name with the address of t
   ok(find("_web._tcp.serf", "SRV").includes("twin.node.serf:8005"));
 });
 
-Deno.test("dns: names and values match byte for byte, and no two of them become one", () => {
+Deno.test("dns: tag values with spaces or non-ASCII bytes match byte for byte, so similar values stay distinct", () => {
   const members = new FakeMembers()
     .set("a", "127.0.0.1", {
       zone: "US East",
@@ -120,7 +120,7 @@ Deno.test("dns: names and values match byte for byte, and no two of them become 
   equal(decodeReply(raw(encodeQuery("a_serf").with(14, 0x2e))).rcode, "REFUSED");
 });
 
-Deno.test("dns: a name with names below it, or with another type, has an empty answer. Others do not exist", () => {
+Deno.test("dns: a name with only subdomains or other record types gets an empty answer, and an unknown name gets NXDOMAIN", () => {
   const { ask } = serve(shop(), { dnsTtlMs: 7_900 });
   const empty = [
     "",
@@ -202,7 +202,7 @@ Deno.test("dns: a malformed query gets FORMERR, and a later version of EDNS gets
   ]);
 });
 
-Deno.test("dns: suspected members are the answer only if nobody else remains, and others than live ones never", () => {
+Deno.test("dns: suspected members are returned only as a last resort, and members that left or failed are never returned", () => {
   const members = shop();
   const { find } = serve(members);
   members.suspected.add("web1");
@@ -260,7 +260,7 @@ Deno.test("dns: a reply fits the limits of client and server, and is marked as t
   }
 });
 
-Deno.test("dns: a service that is too large even for TCP has a truncated answer, whose addresses are right", () => {
+Deno.test("dns: an answer that is too large even for TCP is truncated, and a large SRV answer has the right addresses", () => {
   const { ask } = serve(new FakeMembers().addService(4_200));
   const { answers, flag_tc } = ask("web.service.serf");
   deepEqual([answers.length, flag_tc], [4_093, true]);
@@ -285,7 +285,7 @@ Deno.test("dns: a full zone leaves out new members, and takes them in when there
   equal(zone.leftOut, 0);
 });
 
-Deno.test("dns: after any changes of the members, the answers are those of a new server", () => {
+Deno.test("dns: after any sequence of member changes, the answers match those of a newly started server", () => {
   const word = fc.constantFrom("a", "A", "b", "a.b", "80", "");
   const tags = fc.dictionary(fc.constantFrom("a", "b", "a.b", "role"), word);
   const change = fc.tuple(

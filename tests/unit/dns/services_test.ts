@@ -28,7 +28,7 @@ function farm(): FakeMembers {
     .set("d", "127.0.0.4", { env: "prod", db: "5432" });
 }
 
-Deno.test("dns: SRV has each port of a tag, also under the names that Consul has", () => {
+Deno.test("dns: an SRV answer lists every port of a service, under Consul-style names too", () => {
   const { find } = serve(farm());
   const all = "a.node.serf:5001 a.node.serf:5002 b.node.serf:80 c.node.serf:80";
   for (const name of ["_web._tcp", "web.service", "_web._tcp.service"]) equal(find(name, "SRV"), all, name);
@@ -37,7 +37,7 @@ Deno.test("dns: SRV has each port of a tag, also under the names that Consul has
   deepEqual([find("_mail._tcp.service", "SRV"), find("env.service", "SRV")], ["NXDOMAIN", "NOERROR"]);
 });
 
-Deno.test("dns: further labels select by the values of tags, unless the whole name has an answer", () => {
+Deno.test("dns: extra labels filter a service by tag value, unless the whole name is itself a service", () => {
   const members = farm();
   const { find } = serve(members);
   equal(find("prod.web.service"), "127.0.0.1 127.0.0.2");
@@ -52,7 +52,7 @@ Deno.test("dns: further labels select by the values of tags, unless the whole na
   equal(find("prod.web.service", "SRV"), "e.node.serf:81");
 });
 
-Deno.test("dns: all weights are 1 until a copy has its own", () => {
+Deno.test("dns: all SRV weights are 1 unless a copy sets its own weight", () => {
   const members = farm();
   const { ask } = serve(members);
   const weights = () =>
@@ -67,7 +67,7 @@ Deno.test("dns: all weights are 1 until a copy has its own", () => {
   deepEqual(weights(), [1, 1]);
 });
 
-Deno.test("dns: the fallback has the failing copies of live members, and only if none passes", () => {
+Deno.test("dns: the fallback returns the failing copies of live members, but only if no copy is passing", () => {
   const members = new FakeMembers();
   const { find } = serve(members, true);
   for (const [i, state] of (["failing", "drained", "unknown", "standby"] as const).entries()) {
