@@ -36,7 +36,7 @@ function commandsIn({ advice }: Finding): string[] {
   return advice.split("`").filter((_, index) => index % 2 === 1);
 }
 
-Deno.test("backticks in a name mark nothing as a command in advice", () => {
+Deno.test("backticks in a member's name are escaped in advice, so the name cannot appear as a command", () => {
   const wrongKey = {
     udp: noUdp("d", "both"),
     tcp: noTcp("d", "both"),

@@ -17,7 +17,7 @@ const codes = (findings: readonly Finding[]) =>
   findings.map(({ code, members }) => `${code} ${members.join("")}`);
 const ago = (...agesMs: number[]) => agesMs.map((ageMs) => NOW_MS - ageMs);
 
-Deno.test("diagnose() calls no host blocked that has a good link, only its failed links", () => {
+Deno.test("diagnose() reports only the failed links of a host that also has a working link", () => {
   const tcp = (from: string, to: string) => to === "c" && from !== "b" ? TIMEOUT : "";
   const [finding, ...rest] = findingsOf({ tcp });
   deepEqual([finding!.code, rest], ["link-blocked", []]);
@@ -33,7 +33,7 @@ function cut(isCut: (a: string, b: string) => boolean, error = TIMEOUT): Faults 
   };
 }
 
-Deno.test("diagnose() names the host that all broken links share, for a wrong netmask or a duplicate address", () => {
+Deno.test("diagnose() names the host that all broken links share, and suggests a wrong netmask or a duplicate address", () => {
   for (const error of [TIMEOUT, "dial tcp: connect: connection refused"]) {
     for (const self of ["a", "c", "g"]) {
       const findings = findingsOf(cut((a, b) => a === "c" && "fgh".includes(b), error), self);
@@ -44,7 +44,7 @@ Deno.test("diagnose() names the host that all broken links share, for a wrong ne
   }
 });
 
-Deno.test("diagnose() advises to open a port only on links on which the other protocol works", () => {
+Deno.test("diagnose() advises opening a port only if the other protocol works on that link", () => {
   const isCd = (a: string, b: string) => a + b === "cd";
   const dead = cut(isCd);
   const noDatagrams = cut((a, b) => isCd(a, b) || a + b === "gh");
@@ -53,7 +53,7 @@ Deno.test("diagnose() advises to open a port only on links on which the other pr
   deepEqual(findings.map(({ advice }) => advice.startsWith("Open UDP port 7946")), [false, true]);
 });
 
-Deno.test("diagnose() advises no slower profile for hosts that lack CPU time", () => {
+Deno.test("diagnose() does not suggest the wan profile if the hosts are slow because they lack CPU time", () => {
   const slowWith = (paused: string, lengthMs: number) => {
     const standstills = [{ atMs: NOW_MS - 20_000, lengthMs }];
     const { self, others, answeredBy } = factsOf(NAMES, "a", {});
@@ -70,7 +70,7 @@ Deno.test("diagnose() advises no slower profile for hosts that lack CPU time", (
   match(slowWith("c", 4_000).join(), /"profile": "wan"/, "the links between all others are slow too");
 });
 
-Deno.test("diagnose() lists the longest pause first, and the clock with the greatest error", () => {
+Deno.test("diagnose() lists the longest pause and the largest clock error first", () => {
   const pausing = (...lengthsMs: number[]) => ({
     standstills: lengthsMs.map((lengthMs) => ({ atMs: NOW_MS - 20_000, lengthMs })),
   });
@@ -80,7 +80,7 @@ Deno.test("diagnose() lists the longest pause first, and the clock with the grea
   deepEqual(codes(findingsOf({ reports: clocks })), ["clock-wrong h", "clock-wrong b"]);
 });
 
-Deno.test("diagnose() names what the system of a host says: no file descriptors, no route", () => {
+Deno.test("diagnose() recognizes from a host's system errors that it is out of file descriptors or has no route", () => {
   const atC = (error: string, udp?: Faults["udp"]): Faults => ({
     tcp: (from) => from === "c" ? `dial tcp 10.0.0.1:7946: connect: ${error}` : "",
     ...(udp !== undefined && { udp }),
@@ -92,7 +92,7 @@ Deno.test("diagnose() names what the system of a host says: no file descriptors,
   }
 });
 
-Deno.test("diagnose() tells an agent without file descriptors from a stuck one, also on a busy or distant host", () => {
+Deno.test("diagnose() distinguishes an agent that is out of file descriptors from a stuck one, even with slow round trips", () => {
   const codesWith = (udpMs: number) => {
     const tcp = (_: string, to: string) => to === "c" ? "read tcp 10.0.0.3:7946: i/o timeout" : "";
     const { self, others, ...facts } = factsOf(NAMES, "a", { tcp });
@@ -106,7 +106,7 @@ Deno.test("diagnose() tells an agent without file descriptors from a stuck one, 
   deepEqual(codesWith(600), ["process-stuck c", "network-slow c"]);
 });
 
-Deno.test("diagnose() tells a limit of UDP from a wrong MTU and from blocked UDP", () => {
+Deno.test("diagnose() distinguishes a UDP rate limit from a wrong MTU and from blocked UDP", () => {
   const passes = { b: 0, d: 100, e: 576, f: 1_200 } as Readonly<Record<string, number>>;
   const udp = (from: string, to: string) => from === "c" ? passes[to] ?? 1_400 : 1_400;
   deepEqual(codes(findingsOf({ udp })), ["udp-limited c"]);
@@ -114,7 +114,7 @@ Deno.test("diagnose() tells a limit of UDP from a wrong MTU and from blocked UDP
   deepEqual(codes(findingsOf({ udp: noUdp("c", "out") })), ["udp-outbound-blocked c"]);
 });
 
-Deno.test("diagnose() finds a limit of UDP that one check has used up, but not in blocked links", () => {
+Deno.test("diagnose() recognizes a UDP rate limit that lets only one link test through, and does not confuse it with blocked links", () => {
   const codesWith = (isAnswered: (from: string, to: string) => boolean) => {
     const { self, others, ...facts } = factsOf(NAMES, "a", {});
     const withLoss = (report: AgentReport): AgentReport => ({
@@ -133,7 +133,7 @@ Deno.test("diagnose() finds a limit of UDP that one check has used up, but not i
   deepEqual(codesWith((_, to) => to === "c"), ["link-blocked"], "a firewall that lets only answers out");
 });
 
-Deno.test("diagnose() counts the restarts of the last hour, by the agent itself or by others", () => {
+Deno.test("diagnose() reports repeated restarts, whether the agent recorded them itself or other members saw them", () => {
   const own = { reports: { c: { restartedAtMs: ago(15_000, 30_000, 45_000, 60_000) } } };
   deepEqual(codes(findingsOf(own)), ["process-restarts c"]);
   ok(findingsOf(own)[0]!.text.includes("4 times in the last hour, most recently 15 s ago"));
@@ -145,7 +145,7 @@ Deno.test("diagnose() counts the restarts of the last hour, by the agent itself 
   ]);
 });
 
-Deno.test("diagnose() says of an agent that restarts whether it runs now", () => {
+Deno.test("diagnose() says so if an agent that keeps restarting is not running now", () => {
   const findings = findingsOf({
     tcp: (_from, to) => to === "c" ? "dial tcp: connect: connection refused" : "",
     udp: (_from, to) => to === "c" ? 0 : 1_400,
@@ -185,7 +185,7 @@ Deno.test("diagnose() compares each timing, but only among the agents that repor
   deepEqual(codes(findingsOf({ reports: twoMistakes })), ["timings-differ cd"]);
 });
 
-Deno.test("diagnose() judges round trips by the probe timeout of most agents, on whichever host it runs", () => {
+Deno.test("diagnose() compares round trips with the majority's probe timeout, whichever host runs the doctor", () => {
   const found = (probeTimeoutMs: number, udpMs: number, at: string) => {
     const { self, others, answeredBy } = factsOf("abc", at, { reports: { a: { probeTimeoutMs } } });
     const slowed = (report: AgentReport) => ({
@@ -200,7 +200,7 @@ Deno.test("diagnose() judges round trips by the probe timeout of most agents, on
   }
 });
 
-Deno.test("diagnose() blames no clock if nobody knows which one is right", () => {
+Deno.test("diagnose() says only that the clocks differ if no majority agrees on the time", () => {
   const late = { writtenAtMs: NOW_MS + HOUR_MS };
   const later = { writtenAtMs: NOW_MS + 2 * HOUR_MS };
   const textOf = (names: string, reports: NonNullable<Faults["reports"]>) =>
@@ -211,7 +211,7 @@ Deno.test("diagnose() blames no clock if nobody knows which one is right", () =>
   deepEqual(textOf("abc", { b: { writtenAtMs: 0 }, c: { writtenAtMs: 0 } }), [], "reports without a time");
 });
 
-Deno.test("diagnose() blames a member with a wrong address, and not all hosts without a route to it", () => {
+Deno.test("diagnose() blames the member that advertises a wrong address, not the hosts that have no route to it", () => {
   const findings = findingsOf({
     tcp: (_from, to) => to === "c" ? "dial tcp 192.168.9.9:7946: connect: network is unreachable" : "",
     udp: (_from, to) => to === "c" ? 0 : 1_400,
@@ -220,13 +220,13 @@ Deno.test("diagnose() blames a member with a wrong address, and not all hosts wi
   deepEqual(codes(findings), ["address-unreachable c"]);
 });
 
-Deno.test("diagnose() calls paths with different MTUs no limit of UDP", () => {
+Deno.test("diagnose() does not mistake paths with different MTUs for a UDP rate limit", () => {
   const passes = { d: 1_000, e: 1_200, g: 1_300 } as Readonly<Record<string, number>>;
   const udp = (from: string, to: string) => passes[from === "c" ? to : to === "c" ? from : ""] ?? 1_400;
   deepEqual(new Set(codes(findingsOf({ udp }))), new Set(["large-packets-dropped c"]));
 });
 
-Deno.test("diagnose() reads the reports of 10 000 members once, not once for each member", () => {
+Deno.test("diagnose() does not rescan a list of 10,000 members for each member", () => {
   const { self, others, answeredBy } = factsOf(NAMES, "a", {});
   const crowd = Array.from({ length: 10_000 }, (_, i) => fakeMemberReport(`web-${i}`));
   let reads = 0;
@@ -240,7 +240,7 @@ Deno.test("diagnose() reads the reports of 10 000 members once, not once for eac
   ok(reads < 100 * members.length, `${reads} reads`);
 });
 
-Deno.test("diagnose() dates a name conflict that is over, and it hides no other problem", () => {
+Deno.test("diagnose() reports a past name conflict as a warning with its age, without hiding other problems", () => {
   const conflict = (ageMs: number) => ({
     reports: { a: { nameConflicts: [{ name: "c", addresses: ["x:1", "y:1"], atMs: NOW_MS - ageMs }] } },
     tcp: noTcp("c", "in"),
@@ -278,7 +278,7 @@ Deno.test("diagnose() finds two clusters that have merged, and who joined whom",
   deepEqual(findingsOf({ members, reports: { f: alone, g: alone, h: alone } }), [], "each was alone");
 });
 
-Deno.test("diagnose() doubts that an agent has ended if its address refuses connections, but its pings arrive", () => {
+Deno.test("diagnose() suggests a duplicate IP address if an agent's address refuses connections while its pings still arrive", () => {
   const tcp = (_from: string, to: string) => to === "c" ? "dial tcp: connect: connection refused" : "";
   match(
     findingsOf({ tcp, udp: noUdp("c", "in") })[0]!.advice,

@@ -25,7 +25,7 @@ Deno.test("diagnose() finds nothing in a healthy cluster", () => {
   }
 });
 
-Deno.test("diagnose() names the direction of blocked UDP, from healthy members and from the sick one", () => {
+Deno.test("diagnose() names the direction of blocked UDP, whether it runs on a healthy member or the affected one", () => {
   for (const self of ["a", "c", "j"]) {
     deepEqual(codes({ udp: noUdp("c", "in") }, self), ["udp-inbound-blocked c"]);
     deepEqual(codes({ udp: noUdp("c", "out") }, self), ["udp-outbound-blocked c"]);
@@ -36,14 +36,14 @@ Deno.test("diagnose() names the direction of blocked UDP, from healthy members a
   deepEqual(codes({ udp: noUdp("c", "out"), reports: late }), ["udp-outbound-blocked c"]);
 });
 
-Deno.test("diagnose() names the direction of blocked TCP, from healthy members and from the sick one", () => {
+Deno.test("diagnose() names the direction of blocked TCP, whether it runs on a healthy member or the affected one", () => {
   for (const self of ["a", "c", "j"]) {
     deepEqual(codes({ tcp: noTcp("c", "in") }, self), ["tcp-inbound-blocked c"]);
     deepEqual(codes({ tcp: noTcp("c", "out") }, self), ["tcp-outbound-blocked c"]);
   }
 });
 
-Deno.test("diagnose() takes a firewall that passes only replies for possible, if the host can open connections", () => {
+Deno.test("diagnose() suggests that a firewall allows only replies if a host can open connections but not accept them", () => {
   const mentionsReplies = (direction: "in" | "both") => {
     const faults = { tcp: noTcp("c", direction) };
     const facts = factsOf(NAMES, "a", faults);
@@ -54,7 +54,7 @@ Deno.test("diagnose() takes a firewall that passes only replies for possible, if
   deepEqual(mentionsReplies("both"), [["tcp-inbound-blocked", false], ["tcp-outbound-blocked", false]]);
 });
 
-Deno.test("diagnose() is sure that a firewall passes only replies, if UDP from some members passes", () => {
+Deno.test("diagnose() concludes that a firewall allows only replies if inbound TCP fails but UDP from some members arrives", () => {
   const tcp = noTcp("c", "in");
   const udp = (from: string, to: string) => to === "c" && "ab".includes(from) ? 0 : 1_400;
   const facts = factsOf(NAMES, "a", { udp, tcp });
@@ -67,7 +67,7 @@ Deno.test("diagnose() is sure that a firewall passes only replies, if UDP from s
   }
 });
 
-Deno.test("diagnose() needs no reports of others to find a blocked port", () => {
+Deno.test("diagnose() finds a blocked port even if no other member sends a report", () => {
   const silent = [...NAMES];
   deepEqual(codes({ silent, udp: noUdp("c", "in") }), ["udp-inbound-blocked c"]);
   deepEqual(codes({ silent, tcp: noTcp("c", "in") }), ["tcp-inbound-blocked c"]);
@@ -115,7 +115,7 @@ Deno.test("diagnose() names both sides of a partition", () => {
   ok(only(faults).text.startsWith("a, b, c, d, e and f cannot reach g, h, i and j:"), only(faults).text);
 });
 
-Deno.test("diagnose() tells an isolated member, a lost host, an ended and a stuck process apart", () => {
+Deno.test("diagnose() distinguishes an isolated member, an unreachable host, an exited process and a stuck process", () => {
   const lost = (tcpError: string): Faults => ({
     udp: noUdp("c", "both"),
     tcp: (from, to) => from === "c" || to === "c" ? tcpError : "",
@@ -207,7 +207,7 @@ Deno.test("diagnose() reports both addresses of a name that two hosts use", () =
   deepEqual(codes(hasMoved), [], "a restart with another address");
 });
 
-Deno.test("diagnose() finds the host with a wrong or missing key, member or not, also from that host", () => {
+Deno.test("diagnose() finds a host with a wrong or missing key, even if that host is not a member or runs the doctor itself", () => {
   const sender = (name: string, isUnencrypted = false) => ({
     address: name.length === 1 ? `10.0.0.${NAMES.indexOf(name) + 1}:7946` : name,
     isUnencrypted,
@@ -235,7 +235,7 @@ Deno.test("diagnose() finds the host with a wrong or missing key, member or not,
   ok(!finding.advice.includes("Copy"), "the key must not be given to any host");
 });
 
-Deno.test("diagnose() reports repeated pauses, and reports nothing that they caused", () => {
+Deno.test("diagnose() reports long or repeated pauses, but not the network symptoms that they cause", () => {
   const pause = (agoMs: number, lengthMs: number) => ({ atMs: NOW_MS - agoMs, lengthMs });
   const once = { c: { standstills: [pause(9_000, 1_200)] } };
   deepEqual(codes({ reports: once }), []);
@@ -291,7 +291,7 @@ Deno.test("diagnose() reports handlers that fail, hang or are slow", () => {
   deepEqual(codes(withHandler({ lastMs: 6_000, endedAtMs: NOW_MS - 3_600_000 })), [], "long ago");
 });
 
-Deno.test("diagnose() names the files that wait for a disk, and those that did in the last ten minutes", () => {
+Deno.test("diagnose() reports a stalled write as an error, and one that finished in the last ten minutes as a warning", () => {
   const waiting = { path: "/var/s", lengthMs: 15_000, endedAtMs: 0 };
   const ended = { path: "/var/h", lengthMs: 40_000, endedAtMs: NOW_MS - 60_000 };
   const now = only({ reports: { c: { slowWrites: [ended, waiting] } } });

@@ -67,7 +67,7 @@ Deno.test("diagnose() does not blame the network when one host has just begun to
   deepEqual(codes(findingsOf(isLost, { reports }, null)), [], "the loss of c is not proven yet");
 });
 
-Deno.test("diagnose() reports no packet loss that is over, short, rare, or an interruption", () => {
+Deno.test("diagnose() does not report packet loss for past or brief losses, a single lost ping, or an outage", () => {
   const atC = (isLost: (ageS: number) => boolean) =>
     codes(findingsOf((from, to, ageS) => isAt("c")(from, to) && isLost(ageS)));
   deepEqual(atC((ageS) => ageS > 90 && ageS % 18 === 0), [], "over");
@@ -76,7 +76,7 @@ Deno.test("diagnose() reports no packet loss that is over, short, rare, or an in
   deepEqual(codes(findingsOf((from, to, ageS) => from === "c" && to === "d" && ageS === 60)), [], "one ping");
 });
 
-Deno.test("diagnose() tells the loss of single packets since 80 s from two interruptions", () => {
+Deno.test("diagnose() distinguishes 80 s of scattered packet loss from two short outages", () => {
   const lossOf = (isLost: (ageS: number, peers: number) => boolean) =>
     codes(findingsOf((from, to, ageS) => {
       return isAt("c")(from, to) && isLost(ageS, NAMES.indexOf(from) + NAMES.indexOf(to));
@@ -87,19 +87,19 @@ Deno.test("diagnose() tells the loss of single packets since 80 s from two inter
   deepEqual(lossOf((ageS) => ageS === 12 || ageS > 48 && ageS < 72), []);
 });
 
-Deno.test("diagnose() takes connections on a slow network without UDP for no loss", () => {
+Deno.test("diagnose() reports blocked ports first on a network where all connections are slow", () => {
   const blocked = findingsOf(() => false, { udp: noUdp("c", "in"), tcp: noTcp("d", "in") }, 1_600, 800);
   deepEqual(codes(blocked).slice(0, 2), ["udp-inbound-blocked c", "tcp-inbound-blocked d"]);
 });
 
-Deno.test("diagnose() finds UDP that is blocked since a time with long round trips", () => {
+Deno.test("diagnose() finds blocked UDP even if the last measured round trips were slow", () => {
   const faults = { udp: noUdp("c", "out"), members: { c: { roundTripMs: 700 } } };
   deepEqual(codes(findingsOf(() => false, faults)), ["udp-outbound-blocked c"]);
   const members = Object.fromEntries([...NAMES].map((name) => [name, { roundTripMs: 700 }]));
   deepEqual(codes(findingsOf(() => false, { udp: noUdp("c", "out"), members })), ["udp-outbound-blocked c"]);
 });
 
-Deno.test("diagnose() finds a host with blocked UDP beside one that pauses now and then", () => {
+Deno.test("diagnose() finds a host with blocked UDP even while another host pauses occasionally", () => {
   const blocked = noUdp("c", "in");
   const udp = (from: string, to: string) => from === "a" && to === "d" ? 0 : blocked(from, to);
   const found = codes(findingsOf(() => false, { udp, members: { d: { roundTripMs: 700 } } }));
@@ -114,7 +114,7 @@ Deno.test("diagnose() names the host, and not its worst link, when the loss is n
   deepEqual(codes(findingsOf(isLost, { udp })), ["packet-loss c"]);
 });
 
-Deno.test("diagnose() does not take the worst link of a lossy host for a lossy link, beside a really lossy one", () => {
+Deno.test("diagnose() reports a lossy link, but not a second link that is merely the worst one of a lossy host", () => {
   const isLost = (from: string, to: string, ageS: number) => {
     if (isAt("e")(from, to) && isAt("f")(from, to)) return ageS % 12 === 0;
     return isAt("c")(from, to) && ageS > 6 && ageS % (isAt("d")(from, to) ? 30 : 90) === 0;
@@ -122,7 +122,7 @@ Deno.test("diagnose() does not take the worst link of a lossy host for a lossy l
   deepEqual(codes(findingsOf(isLost)), ["packet-loss ef"]);
 });
 
-Deno.test("diagnose() leaves out the pings that a pause of a process has lost, and no others", () => {
+Deno.test("diagnose() ignores lost pings only if a process pause explains them", () => {
   const pausesAt = (...agesS: readonly number[]) => ({
     reports: {
       c: { standstills: agesS.map((ageS) => ({ atMs: NOW_MS - ageS * 1_000, lengthMs: 600 })) },
@@ -133,7 +133,7 @@ Deno.test("diagnose() leaves out the pings that a pause of a process has lost, a
   deepEqual(codes(findingsOf(isLost, pausesAt(0, 30, 60))), [], "the pauses explain the last minutes");
 });
 
-Deno.test("diagnose() blames no port for failed connections of a member that loses packets", () => {
+Deno.test("diagnose() does not report a blocked port when connections fail on a member with packet loss", () => {
   const isLost = (from: string, to: string, ageS: number) => isAt("c")(from, to) && ageS % 12 === 0;
   const tcp = (from: string, to: string) => ["ac", "bc", "cd"].includes(from + to) ? TIMEOUT : "";
   const udp = (from: string, to: string) => ["ec", "ce"].includes(from + to) ? 1_000 : 1_400;
@@ -157,7 +157,7 @@ function codesWithSlow(
   );
 }
 
-Deno.test("diagnose() finds a firewall's rule at a host although a few of its connections were slow", () => {
+Deno.test("diagnose() finds a host's firewall rule even if a few of its connections were slow", () => {
   deepEqual(codesWithSlow(["ca", "cb"], { tcp: noTcp("c", "in") }), ["tcp-inbound-blocked c"]);
   deepEqual(codesWithSlow(["ac", "bc"], { tcp: noTcp("c", "out") }), ["tcp-outbound-blocked c"]);
   const small: Faults = { udp: (_, to) => to === "c" ? 1_200 : 1_400 };
@@ -167,14 +167,14 @@ Deno.test("diagnose() finds a firewall's rule at a host although a few of its co
   deepEqual(codesWithSlow(["ac", "cb"], limited), ["udp-limited c"]);
 });
 
-Deno.test("diagnose() blames no healthy member for a limit of UDP when three of its peers lose packets", () => {
+Deno.test("diagnose() does not report a UDP rate limit on a healthy member when three of its peers lose packets", () => {
   const passes = { b: 100, c: 100, d: 1_000 } as Readonly<Record<string, number>>;
   const slow = [..."aefgh"].map((from) => `${from}b`);
   const found = codesWithSlow(slow, { udp: (_, to) => passes[to] ?? 1_400 });
   deepEqual(found.filter((one) => /^udp-limited [aefgh]/.test(one)), []);
 });
 
-Deno.test("diagnose() needs a minute between the first and the last lost ping, whenever it is asked", () => {
+Deno.test("diagnose() reports packet loss only if the lost pings span at least a minute", () => {
   const lostAt = (...agesS: number[]) => codesWithSlow(["ac", "cb"], {}, (ageS) => agesS.includes(ageS));
   deepEqual(lostAt(24, 42, 60), []);
   deepEqual(lostAt(24, 54, 84), ["packet-loss c"]);
@@ -187,7 +187,7 @@ Deno.test("diagnose() does not blame the network for a loss that is certainly ov
   deepEqual(lostAt(0, 30, 60), ["packet-loss abcdefgh"]);
 });
 
-Deno.test("PingLog has the pings of the last 3 minutes, without those to a failed member", () => {
+Deno.test("PingLog keeps the last 3 minutes of pings, except those to a member that it was told to forget", () => {
   const log = new PingLog();
   for (const atMs of [1_000, 181_000]) {
     log.add({ to: "b", atMs, isLost: false });
@@ -209,7 +209,7 @@ Deno.test("diagnose() tells a distant host that loses packets from a host that a
   );
 });
 
-Deno.test("diagnose() calls no answer lost that takes longer than the probe timeout", () => {
+Deno.test("diagnose() reports a slow network, not packet loss, if replies take longer than the probe timeout", () => {
   const isFar = (from: string, to: string) => (from < "e") !== (to < "e");
   const { self, others, answeredBy } = factsOf(NAMES, "a", {});
   const ages = [0, 18, 36, 54, 72, 90, 108, 126, 144, 162];
@@ -261,7 +261,7 @@ Deno.test("diagnose() reports no blocked port if recent packet loss can explain 
   match(found([])[0]!.advice, /^Open TCP port 7946 .* If it is already open, .* packet loss/);
 });
 
-Deno.test("diagnose() survives reports with as many lost pings as fit into them", () => {
+Deno.test("diagnose() handles reports that contain the maximum number of lost pings", () => {
   const { self, others, answeredBy } = factsOf("abcdefghijklmnopq", "a", {});
   const ages = Array.from({ length: 128 }, (_, i) => i);
   const names = others.map(({ name }) => name);
@@ -270,7 +270,7 @@ Deno.test("diagnose() survives reports with as many lost pings as fit into them"
   deepEqual(diagnose({ self, others: others.map((report) => ({ ...report, pings })), answeredBy }), []);
 });
 
-Deno.test("diagnose() reports a limit of UDP as an error only while it loses pings", () => {
+Deno.test("diagnose() reports a UDP rate limit as an error only while pings are still being lost", () => {
   const lossOf = (agoS: number) =>
     findingsOf((from, to, ageS) => isAt("c")(from, to) && ageS >= agoS && ageS % 12 === 0)
       .map(({ severity, code }) => `${severity} ${code}`);
@@ -278,7 +278,7 @@ Deno.test("diagnose() reports a limit of UDP as an error only while it loses pin
   deepEqual(lossOf(40), ["warning packet-loss"], "no ping was lost for 48 s");
 });
 
-Deno.test("diagnose() concludes from fast connections that only UDP is limited, if their number is no chance", () => {
+Deno.test("diagnose() reports a UDP rate limit instead of packet loss only if enough TCP connections were fast to rule out chance", () => {
   const lossOf = (everyS: number, faults: Faults = {}) =>
     codes(findingsOf((from, to, ageS) => isAt("c")(from, to) && ageS % everyS === 0, faults));
   deepEqual(lossOf(12), ["udp-limited c"], "half of the pings, 14 connections");
@@ -293,7 +293,7 @@ const silentFor = (except: string): Faults => ({
   members: { c: { roundTripMs: 700 } },
 });
 
-Deno.test("diagnose() takes a busy host that answers no ping of the diagnosis for no blocked one", () => {
+Deno.test("diagnose() does not mistake a busy host for a blocked one when it misses all of the doctor's pings", () => {
   const lossSince = (agoS: number) =>
     codes(findingsOf(
       (from, to, ageS) => isAt("c")(from, to) && (ageS < agoS || ageS % 12 === 0),
@@ -305,17 +305,17 @@ Deno.test("diagnose() takes a busy host that answers no ping of the diagnosis fo
   deepEqual(codes(findingsOf(isLost, { udp: noUdp("c", "in") })), ["udp-inbound-blocked c"], "d was blocked");
 });
 
-Deno.test("diagnose() names a busy host that answers only one member during the diagnosis, and no link", () => {
+Deno.test("diagnose() blames a busy host, not its links, if it answers only one member during the diagnosis", () => {
   const isLost = (from: string, to: string, ageS: number) => isAt("c")(from, to) && ageS % 12 === 0;
   deepEqual(codes(findingsOf(isLost, silentFor("a"))), ["process-paused c"]);
 });
 
-Deno.test("diagnose() takes large packets that did not fit into the socket of a busy host for no wrong MTU", () => {
+Deno.test("diagnose() does not report a wrong MTU when a busy host drops large packets", () => {
   const udp = (from: string, to: string) => to === "c" ? from < "c" ? 576 : 1_000 : 1_400;
   deepEqual(codes(findingsOf(() => false, { members: { c: { roundTripMs: 700 } }, udp })), []);
 });
 
-Deno.test("diagnose() takes slow connections to a busy host for no loss between most members", () => {
+Deno.test("diagnose() does not mistake slow connections to one busy host for cluster-wide packet loss", () => {
   const { self, others, answeredBy } = factsOf(NAMES, "a", { members: { c: { roundTripMs: 700 } } });
   // Three short faults of the network are over.
   const pings = { answeredAgoS: [6, 30, 66, 90, 126, 150], lostAgoS: [0, 60, 120] };
@@ -330,7 +330,7 @@ Deno.test("diagnose() takes slow connections to a busy host for no loss between 
   deepEqual(found("cd"), ["packet-loss abcdefgh"]);
 });
 
-Deno.test("diagnose() names no lossy link if one end has no other link on which packets pass", () => {
+Deno.test("diagnose() does not report a lossy link if all the other links of one of its hosts are blocked", () => {
   const isCut = (from: string, to: string) => isAt("c")(from, to) && !isAt("a")(from, to);
   const isLost = (from: string, to: string, ageS: number) =>
     isCut(from, to) ? ageS < 120 : isAt("c")(from, to) && ageS % 18 === 0;
@@ -338,7 +338,7 @@ Deno.test("diagnose() names no lossy link if one end has no other link on which 
   deepEqual(found.map(({ code }) => code), ["link-blocked"]);
 });
 
-Deno.test("diagnose() tells a wrong MTU from a limit of UDP, and from a blocked link, beside a lossy host", () => {
+Deno.test("diagnose() reports a wrong MTU on one host and packet loss on another, even if no UDP passes between the two", () => {
   const isLost = (from: string, to: string, ageS: number) => isAt("d")(from, to) && ageS % 18 === 6;
   const udp = (from: string, to: string) => {
     if (isAt("c")(from, to) && isAt("d")(from, to)) return 0;
@@ -347,7 +347,7 @@ Deno.test("diagnose() tells a wrong MTU from a limit of UDP, and from a blocked 
   deepEqual(codes(findingsOf(isLost, { udp })), ["large-packets-dropped c", "packet-loss d"]);
 });
 
-Deno.test("diagnose() calls no link of a lossy host blocked, also if the link has no answered pings", () => {
+Deno.test("diagnose() does not report a lossy host's link as blocked, even if every ping on that link was lost", () => {
   const isCd = (from: string, to: string) => isAt("c")(from, to) && isAt("d")(from, to);
   const isLost = (from: string, to: string, ageS: number) =>
     isCd(from, to) || isAt("c")(from, to) && ageS % 18 === 6;
@@ -356,7 +356,7 @@ Deno.test("diagnose() calls no link of a lossy host blocked, also if the link ha
   deepEqual(codes(findingsOf(isCd, { udp })), ["link-blocked cd"], "c loses nothing else");
 });
 
-Deno.test("diagnose() names the loss of a host that loses most packets, and no firewall or MTU", () => {
+Deno.test("diagnose() reports packet loss, not a firewall or a wrong MTU, for a host that loses most of its packets", () => {
   const passed = { a: 1_000, b: 0, d: 1_300, e: 0, f: 1_400 } as Readonly<Record<string, number>>;
   const udp = (from: string, to: string) => to === "c" ? passed[from] ?? 1_200 : 1_400;
   const failed = { a: TIMEOUT, b: "read tcp: i/o timeout", d: TIMEOUT } as Readonly<Record<string, string>>;
@@ -401,7 +401,7 @@ Deno.test("diagnose() tells a saturated link from a wrong MTU", () => {
   match(far!.advice, /^First check whether the link is saturated/);
 });
 
-Deno.test("examine() notes checks that lost packets, unless a finding explains them", () => {
+Deno.test("examine() adds a note about link tests that lost packets, unless a finding explains them", () => {
   const { findings, notes } = examine(limitedAtC(SCATTERED, 50, 400));
   deepEqual(findings, []);
   match(notes.join(), /^Just now, 5 of 10 link tests to and from c \(/);

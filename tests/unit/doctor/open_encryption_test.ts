@@ -49,7 +49,7 @@ Deno.test("diagnose() does not warn of a cluster without a key, or with enforced
   for (const part of [NO_KEY, STEP_3]) deepEqual(findingsOf(part, part, part), []);
 });
 
-Deno.test("an older agent is neither said to enforce encryption, nor not to", () => {
+Deno.test("the doctor, summary and metrics make no claim about whether an older agent enforces encryption", () => {
   const older = decodeReport(encodeReport(fakeReport("b", OLDER)))!;
   deepEqual(findingsOf(STEP_3, older, STEP_3), []);
   deepEqual(findingsOf(STEP_2, older, STEP_3)[0]!.members, ["a"]);

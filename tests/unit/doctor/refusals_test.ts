@@ -23,14 +23,14 @@ function refusing(reason: Refusal["reason"], host: string, member = "", agoMs = 
   return { reports: { a: report, b: report } };
 }
 
-Deno.test("diagnose() takes a close or an error reply for an answer, on both sides", () => {
+Deno.test("diagnose() reports a closed connection or an error reply as a rejection, from either end of the link", () => {
   for (const error of ANSWERS) {
     for (const self of "ac") deepEqual(codes(cut(error), self), ["connection-rejected c"], error);
   }
   deepEqual(codes({ ...cut(NO_KEY), udp: noUdp("c", "in") }), ["key-wrong c"]);
 });
 
-Deno.test("diagnose() names the reason of a refusal, until the link works or the refusal is old", () => {
+Deno.test("diagnose() names the reason for a refusal, until the link works or the refusal is old", () => {
   const cases = [
     ["label", "10.0.0.3", "", "label-wrong c"],
     ["network", "10.0.0.3", "", "member-refused c"],
@@ -46,14 +46,14 @@ Deno.test("diagnose() names the reason of a refusal, until the link works or the
   }
 });
 
-Deno.test("examine() only remarks on a refused stranger", () => {
+Deno.test("examine() reports a refused non-member as a remark, not as a finding", () => {
   for (const reason of ["label", "network"] as const) {
     const { findings, notes, remarks } = examine(factsOf("abcd", "a", refusing(reason, "10.9.9.9")));
     deepEqual([findings, notes, remarks.map(({ members }) => members)], [[], [], [["10.9.9.9"]]]);
   }
 });
 
-Deno.test("diagnose() has one finding for a wrong key, from however many ports", () => {
+Deno.test("diagnose() reports a host with a wrong key once, even if its packets come from several ports", () => {
   const from = (port: number) => ({
     undecryptable: [{ address: `10.9.9.9:${port}`, isUnencrypted: false, packets: 1, atMs: NOW_MS }],
   });
@@ -68,7 +68,7 @@ Deno.test("diagnose() says that either of two members can have the wrong label",
   match(finding!.text, /Either one could/);
 });
 
-Deno.test("diagnose() finds a member that has missed any step of a change of the keys", () => {
+Deno.test("diagnose() finds a member that has missed any step of a key rotation", () => {
   const withKeys = (most: string, own: string) =>
     codes({
       reports: Object.fromEntries(
@@ -108,7 +108,7 @@ Deno.test("no finding contradicts its evidence, whatever the links of two hosts 
   );
 });
 
-Deno.test("contradictionsOf() finds a dead reporter, an ignored answer and a single cause", () => {
+Deno.test("contradictionsOf() flags findings that call a reporting agent dead, ignore a reply, or name only one possible cause", () => {
   const finding = { severity: "error", text: "A, or B.", evidence: [], advice: "", members: ["a"] } as const;
   const findings = [
     { ...finding, code: "process-ended" },
