@@ -63,7 +63,7 @@ Deno.test("localShare() changes the choice only for the events of a member that 
   }
 });
 
-Deno.test("localShare() divides a member event, however each member has grouped it", () => {
+Deno.test("localShare() assigns each member in an event exactly once, however each agent coalesced the events", () => {
   const clusters = views(NAMES);
   const failed = Array.from({ length: 20 }, (_, index) => member(`gone${index}`));
   const handled: string[] = [];
@@ -105,7 +105,7 @@ Deno.test("localShare(): exactly one other member handles the return of a failed
   });
 });
 
-Deno.test("localShare(): the oldest candidate handles the join of a member that is older or has no known time", () => {
+Deno.test("localShare(): the oldest candidate handles the join of a member that is older still, or whose join time is unknown", () => {
   const balancers = ["lb1", "lb2", "lb3"];
   const tags = { role: "lb" };
   const clusters = views(balancers, (cluster) => {

@@ -30,7 +30,7 @@ Deno.test("EventHandlers.onEvent() runs the scripts with filters that match the 
   }
 });
 
-Deno.test("EventHandlers runs a script once for each filter that matches, one run after the other", async () => {
+Deno.test("EventHandlers runs a script once for each filter that matches, one run at a time", async () => {
   const fixture = new Fixture("user,user:deploy=x", "user=x");
   fixture.handlers.onEvent(userEvent("deploy", "p"));
   for (let run = 0; run < 3; run++) {
@@ -219,7 +219,7 @@ Deno.test("EventHandlers.replace() uses the new list at once; current runs conti
   deepEqual(fixture.running, []);
 });
 
-Deno.test("EventHandlers.replace() keeps one run at a time of a script that is removed and added again", async () => {
+Deno.test("EventHandlers.replace() does not overlap the runs of a script that is removed and added again", async () => {
   const fixture = new Fixture("x");
   fixture.handlers.onEvent(JOIN);
   fixture.handlers.replace([]);
@@ -330,7 +330,7 @@ Deno.test("EventHandlers runs a handler with tags only while the local node has 
   deepEqual(fixture.running, ["x"]);
 });
 
-Deno.test("EventHandlers runs a script as often at the same time as its handler allows", async () => {
+Deno.test("EventHandlers runs up to 'parallel' instances of a script at the same time", async () => {
   const fixture = new Fixture({ command: "x", parallel: 3 });
   for (let i = 0; i < 5; i++) fixture.handlers.onEvent(userEvent("e", String(i)));
   const inputs = () => fixture.platform.scripts.map(({ input }) => input.trim());
@@ -346,7 +346,7 @@ Deno.test("EventHandlers runs a script as often at the same time as its handler 
   equal(fixture.handlers.reports()[0]!.runningSinceMs, 0);
 });
 
-Deno.test("EventHandlers ends a script after its timeout, and logs a failure", async () => {
+Deno.test("EventHandlers stops a script after its timeout, and logs a failure", async () => {
   const fixture = new Fixture({ command: "x", timeout: "1m30s" });
   let answered = false;
   fixture.handlers.onEvent(queryEvent("q", () => answered = true));

@@ -69,7 +69,7 @@ Deno.test("scriptInput() escapes tabs and line ends in a member's line", () => {
   equal(inputText(event), "a\\tb\\n\\n\t10.0.0.1\tr\\t\trole=r\\t,k\\n=v,=\\t\n");
 });
 
-Deno.test("scriptInput() is the payload; if it is not empty, it ends with a line end", () => {
+Deno.test("scriptInput() returns the payload, ending in a newline unless it is empty", () => {
   equal(inputText(userEvent("e", "")), "");
   equal(inputText(userEvent("e", "a")), "a\n");
   equal(inputText(userEvent("e", "a\n")), "a\n");

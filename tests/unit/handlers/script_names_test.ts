@@ -6,7 +6,7 @@ import { FakePlatform, settle } from "../../support/fakes/platform.ts";
 import { FakeCluster } from "./fake_cluster.ts";
 import { userEvent } from "./handler_events.ts";
 
-Deno.test("a handler has one name everywhere, also while a reload removes it", async () => {
+Deno.test("a handler has the same name in reports, failures and dropped runs, even after a reload removes it", async () => {
   const platform = new FakePlatform();
   const logger = { enabled: () => false, log: () => {} };
   const configured = ["user:good=sh good", "user:bad=sh bad"].map(parseEventHandler);

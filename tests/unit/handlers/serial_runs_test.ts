@@ -20,7 +20,7 @@ async function endAll(fixture: Fixture): Promise<string[]> {
 const named = (fixture: Fixture, text: string) =>
   fixture.platform.scripts.find((each) => each.text === text)!;
 
-Deno.test("text handlers run for member events in the order of delivery, and then of the configuration", async () => {
+Deno.test("string handlers run for member events in delivery order, and for each event in configuration order", async () => {
   const fixture = new Fixture(
     "member-join=add",
     "all",
@@ -39,7 +39,7 @@ Deno.test("text handlers run for member events in the order of delivery, and the
   ]);
 });
 
-Deno.test("a text handler that hangs at a member event delays no user event, query or object of other commands", () => {
+Deno.test("a string handler that hangs on a member event does not delay object handlers, or other commands' user events and queries", () => {
   const object = { command: "object", events: ["member-join"] };
   const fixture = new Fixture(
     "member-join=hangs",
@@ -53,13 +53,13 @@ Deno.test("a text handler that hangs at a member event delays no user event, que
   deepEqual(fixture.running, ["hangs", "object", "a", "b", "c"]);
 });
 
-Deno.test("an object that hangs at a member event delays no text handler", () => {
+Deno.test("an object handler that hangs on a member event does not delay string handlers", () => {
   const fixture = new Fixture({ command: "object" }, "text");
   fixture.handlers.onEvent(JOIN);
   deepEqual(fixture.running, ["object", "text"]);
 });
 
-Deno.test("a command that is busy with a user event or a query holds up no other, and then takes the next turn", async () => {
+Deno.test("a command that is busy with a user event or query lets others handle a member event first, and then runs next", async () => {
   for (const event of [userEvent("e"), queryEvent("q")]) {
     const fixture = new Fixture("busy", "member-join,member-leave=other");
     for (const each of [event, JOIN, LEAVE]) fixture.handlers.onEvent(each);
@@ -80,7 +80,7 @@ Deno.test("a command that waits for its turn keeps the order of its own events",
   deepEqual(await endAll(fixture), ["first member-join", "all member-join", "all user"]);
 });
 
-Deno.test("after a reload, text handlers wait for the run of a removed one, and not for its dropped runs", async () => {
+Deno.test("after a reload, string handlers wait for a removed handler's current run, but not for its dropped runs", async () => {
   const fixture = new Fixture("old", "kept");
   for (const event of [JOIN, LEAVE]) fixture.handlers.onEvent(event);
   fixture.handlers.replace(["new", "kept"].map(parseEventHandler));
@@ -94,7 +94,7 @@ Deno.test("after a reload, text handlers wait for the run of a removed one, and 
   ]);
 });
 
-Deno.test("a reload that turns a waiting text handler into an object starts it", () => {
+Deno.test("a waiting string handler starts immediately if a reload turns it into an object handler", () => {
   const fixture = new Fixture("hangs", "waits");
   fixture.handlers.onEvent(JOIN);
   equal(fixture.running.length, 1);
@@ -102,7 +102,7 @@ Deno.test("a reload that turns a waiting text handler into an object starts it",
   deepEqual(fixture.running, ["hangs", "waits"]);
 });
 
-Deno.test("a user event starts when the member event before it is dropped for lack of memory", () => {
+Deno.test("a queued user event runs once the member event ahead of it is dropped to save memory", () => {
   const fixture = new Fixture("member-leave=hangs", "member-join,user=waits");
   const large = { ...JOIN, members: Array(65_533).fill(member("new")) };
   for (const event of [LEAVE, large]) fixture.handlers.onEvent(event);
@@ -112,7 +112,7 @@ Deno.test("a user event starts when the member event before it is dropped for la
   equal(named(fixture, "waits").env["SERF_EVENT"], "user");
 });
 
-Deno.test("no text handler gets its turn after the agent has begun to end", async () => {
+Deno.test("no waiting string handler starts once the agent is shutting down", async () => {
   const fixture = new Fixture("first", "second");
   fixture.handlers.onEvent(JOIN);
   fixture.handlers.close();

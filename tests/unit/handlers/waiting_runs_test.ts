@@ -104,7 +104,7 @@ const X = ["user=x --token=SECRET"];
 const numbers = (count: number, first = 0) => Array.from({ length: count }, (_, i) => `${first + i}`);
 
 for (const end of ["stop", "kill", "leave"] as const) {
-  Deno.test(`after a ${end}, waiting events run once and before newer ones, and a begun run is not repeated`, async () => {
+  Deno.test(`after a ${end}, waiting events run once and before newer ones, and a run that had started is not repeated`, async () => {
     const first = await Life.start(X);
     await first.send(numbers(10));
     deepEqual(first.running, ["0"]);
@@ -132,14 +132,14 @@ for (const end of ["stop", "kill", "leave"] as const) {
   });
 }
 
-Deno.test("a saved event keeps the name of its handler, which another configuration does not have", async () => {
+Deno.test("the log names a saved event's handler as before, even if the new configuration no longer has it", async () => {
   const first = await Life.start(["user:other=sh good", "user:deploy=sh bad"]);
   await first.send(numbers(2));
   const second = await Life.start(["user:other=sh good"], first.stop());
   equal(second.logged(/Dropped 1 run of 'sh #2'/).length, 1);
 });
 
-Deno.test("a run starts when its start would survive a power failure", async () => {
+Deno.test("a run waits until its start is synced to disk, so a power failure does not repeat it", async () => {
   const life = await Life.start(X);
   await life.send(["0", "1", "2"]);
   life.disk.stall();
@@ -154,7 +154,7 @@ Deno.test("a run starts when its start would survive a power failure", async () 
   deepEqual(life.logged(/could not record that on disk/), []);
 });
 
-Deno.test("a run waits 5 s for a stalled disk, and not for a full one, and the log says so", async () => {
+Deno.test("a run that cannot be recorded starts with a warning: after 5 s on a stalled disk, immediately on a full one", async () => {
   const life = await Life.start([{ command: "x", events: ["user"], parallel: 2 }]);
   life.disk.stall();
   await life.send(["0", "1", "2"]);
@@ -173,7 +173,7 @@ Deno.test("a run waits 5 s for a stalled disk, and not for a full one, and the l
   match(life.logged(/could not record that on disk/).at(-1)!, /no space left on device/);
 });
 
-Deno.test("a run that waits for the disk at the end of the agent runs after the restart", async () => {
+Deno.test("a run that is still waiting for the disk at shutdown starts after the restart", async () => {
   const life = await Life.start(X);
   life.disk.stall();
   await life.send(["0", "1"]);
@@ -193,7 +193,7 @@ Deno.test("events that arrive while the agent waits for its last handlers run af
   equal(life.logged(/User events queued for 'x', saved for the next start: 1$/).length, 1);
 });
 
-Deno.test("an agent whose services do not start keeps the saved events", async () => {
+Deno.test("saved events are kept if the agent stops before it has finished starting", async () => {
   const first = await Life.start(X);
   await first.send(["0", "1"]);
   const second = await Life.start(X, first.stop(), false);
@@ -201,7 +201,7 @@ Deno.test("an agent whose services do not start keeps the saved events", async (
   deepEqual(await (await Life.start(X, second.stop())).drain(), ["1"]);
 });
 
-Deno.test("each script continues at its own place, also after the file was written anew", async () => {
+Deno.test("after a restart, each script resumes where it left off, even if the events file was rewritten", async () => {
   const handlers = [...X, "user=x --other"];
   const first = await Life.start(handlers);
   const payloads = numbers(60).map((number) => number.padStart(5_000, "0"));
@@ -218,7 +218,7 @@ Deno.test("each script continues at its own place, also after the file was writt
   equal((await second.drain()).length, 59 + 58);
 });
 
-Deno.test("no file of events is created beside a file that is not a snapshot", async () => {
+Deno.test("no events file is created if the snapshot path holds something other than a snapshot", async () => {
   const disk = new SimDisk();
   disk.replace(encodeText("{}"));
   const life = await Life.start(X, new Map([["/s", disk]]));
@@ -237,8 +237,8 @@ Deno.test("the saved runs survive a power failure that empties the snapshot", as
 
 for (
   const [what, snapshot, node] of [
-    ["a new snapshot and the file of another host", "", "template"],
-    ["a snapshot that is ahead", "alive: a 10.1.0.1:7946\nevent-clock: 99\n", "a"],
+    ["a new snapshot and another host's events file", "", "template"],
+    ["a snapshot that is newer than the events file", "alive: a 10.1.0.1:7946\nevent-clock: 99\n", "a"],
   ]
 ) {
   Deno.test(`a restart with ${what} drops the saved runs, and says so once`, async () => {
@@ -272,14 +272,14 @@ Deno.test("a restart without the handler drops its runs, and says so once", asyn
   }
 });
 
-Deno.test("a restart without a handler for an event that waited to be coalesced says so", async () => {
+Deno.test("a restart logs a dropped run if an event was waiting to be coalesced and its handler is gone", async () => {
   const first = await Life.start(X);
   await first.send(["v1", "v2"], true);
   const second = await Life.start([], first.stop());
   equal(second.logged(/Dropped 1 run of 'x' for events from a: the handler is no longer/).length, 1);
 });
 
-Deno.test("a reload without the handler drops its runs, and says so", async () => {
+Deno.test("a reload that removes a handler drops its queued runs, and says so", async () => {
   const life = await Life.start(X);
   await life.send(numbers(2));
   life.agent.handlers.replace([parseEventHandler("user=y")]);
@@ -288,7 +288,7 @@ Deno.test("a reload without the handler drops its runs, and says so", async () =
   deepEqual(await (await Life.start(X, life.stop())).drain(), []);
 });
 
-Deno.test("a reload also reaches the run whose start waits for the disk", async () => {
+Deno.test("a reload drops a run that is waiting for the disk only if it removes that run's handler", async () => {
   for (const [handler, runs] of [["user=y", []], [X[0]!, ["0", "1"]]] as const) {
     const life = await Life.start(X);
     life.disk.stall();
@@ -301,7 +301,7 @@ Deno.test("a reload also reaches the run whose start waits for the disk", async 
   }
 });
 
-Deno.test("an end without a snapshot counts the runs that waited, also those that waited to be coalesced", async () => {
+Deno.test("a shutdown without a snapshot counts the queued runs as dropped, including those waiting to be coalesced", async () => {
   const life = await Life.start(X, null);
   await life.send(numbers(10));
   await life.send(["v1", "v2"], true);
@@ -319,7 +319,7 @@ Deno.test("thousands of small events wait for a handler, and all run", async () 
   deepEqual(await life.drain(), numbers(3_000));
 });
 
-Deno.test("above 16 MiB, the longest queue loses its oldest runs, and few log lines count them all", async () => {
+Deno.test("above 16 MiB, the longest queue drops its oldest runs, and two log lines account for all of them", async () => {
   const life = await Life.start(["user:small=y", "user:deploy=x"], null);
   await life.send(["first", "second"], false, "small");
   await life.send(numbers(2_000).map((number) => number.padStart(9_000, "0")));

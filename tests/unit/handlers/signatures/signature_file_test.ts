@@ -30,7 +30,7 @@ function signedHashes(lines) {
   return parseManifest(splitSignatureFile(encode(text.sort().join("") + SIGNATURE)).manifest);
 }
 
-Deno.test("serf.sig: a manifest matches its own version in any notation, and no version that differs in one place", () => {
+Deno.test("serf.sig: a manifest in any notation matches its files, but not if one is changed, added, removed or renamed", () => {
   fc.assert(fc.property(LINES, fc.nat(), NAME, HASH, (lines, index, otherName, otherHash) => {
     const signed = signedHashes(lines);
     const original = () => new Map(lines.map(({ name, hash }) => [name, hash]));

@@ -61,7 +61,7 @@ Deno.test("findSigner refuses a signature if ssh-keygen is too old, crashes or t
   await rejects(signerOf({ verify: ({ clock }) => void clock.runFor(60_001) }), /ssh-keygen timed out/);
 });
 
-Deno.test("findSigner refuses a manifest that would be intact without its carriage returns", async () => {
+Deno.test("findSigner rejects a manifest that was converted to CRLF, and says so", async () => {
   const answers = { "check-novalidate": ({ input }) => input.includes(0x0d) ? FAILS : {} };
   await rejects(signerOf(answers, { manifest: "a\r\n" }), /converted to CRLF/);
 });
