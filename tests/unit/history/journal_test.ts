@@ -21,7 +21,7 @@ function setUp(disk = new SimDisk()) {
 const kinds = (journal: Journal) => journal.between(0, Infinity).map(({ kind, about }) => `${kind} ${about}`);
 const textOf = (disk: SimDisk) => new TextDecoder().decode(disk.content);
 
-Deno.test("Journal: entries survive a restart, and those of the last second a crash does not take with it", () => {
+Deno.test("Journal: entries survive a restart, including one that was added just before close()", () => {
   const { clock, disk, journal, open } = setUp();
   journal.add("failed", "web3");
   clock.runFor(1_500);
@@ -43,7 +43,7 @@ Deno.test("Journal: an incomplete last line is dropped, and the next entry does 
   deepEqual(kinds(open()), ["failed web3", "left web4"]);
 });
 
-Deno.test("Journal: a file that is no history is refused and kept; kinds of later versions are skipped", () => {
+Deno.test("Journal: a file that is not a history is rejected and left intact, and unknown kinds of entries are skipped", () => {
   const disk = new SimDisk();
   const write = (text: string) => disk.content = new TextEncoder().encode(text);
   write("alive: web1 10.0.0.1:7946\n");
@@ -56,7 +56,7 @@ Deno.test("Journal: a file that is no history is refused and kept; kinds of late
   deepEqual(kinds(new Journal(new SimClock(), SILENT, fileOn(disk))), ["left b"]);
 });
 
-Deno.test("Journal: it keeps the newest 10 000 entries, in memory and in at most 2 MB", () => {
+Deno.test("Journal: the file keeps the newest 10,000 entries in about 2 MB at most", () => {
   const { clock, disk, journal, open } = setUp();
   for (let i = 0; i < 60_000; i++) {
     journal.add("failed", `member-with-a-rather-long-name-${i}`);
@@ -86,7 +86,7 @@ Deno.test("Journal: long texts neither fill the disk, nor make it write the whol
   equal(kinds(open()).at(-1), "failed a");
 });
 
-Deno.test("Journal: zeros after a power failure cost only the entries that they replace", () => {
+Deno.test("Journal: a file that a power failure filled or padded with NUL bytes still opens, and keeps its intact entries", () => {
   const disk = new SimDisk();
   disk.content = new TextEncoder().encode('serf-history 1\n[1,"left","a"]\n\0\0\0\0');
   deepEqual(kinds(new Journal(new SimClock(), SILENT, fileOn(disk))), ["left a"]);
@@ -125,7 +125,7 @@ Deno.test("Journal: after a full disk, the whole history is written as soon as t
   deepEqual(kinds(open()), ["failed a", "failed b", "failed c"]);
 });
 
-Deno.test("MemberRecorder: only changes are news; what an agent learns again after its restart is not", () => {
+Deno.test("MemberRecorder records only changes, not what an agent learns again after a restart", () => {
   const { journal } = setUp();
   const record = () => new MemberRecorder(journal, journal.between(0, Infinity));
   let recorder = record();
@@ -153,7 +153,7 @@ Deno.test("MemberRecorder: only changes are news; what an agent learns again aft
   ]);
 });
 
-Deno.test("MemberRecorder: a member whose address has been dropped from the history has not moved", () => {
+Deno.test("MemberRecorder does not record a move if the member's old address is no longer in the history", () => {
   const { journal } = setUp();
   journal.add("failed", "a");
   new MemberRecorder(journal, journal.between(0, Infinity)).onAlive("a", "10.0.0.1:7946");
@@ -172,7 +172,7 @@ Deno.test("Journal: the file of another running agent is refused and kept", () =
   equal(textOf(disk), before);
 });
 
-Deno.test("Journal: a renamed node takes its file over with a warning, and a file without a name in silence", () => {
+Deno.test("Journal: a renamed node takes over its old file with a warning, and a file without a node name silently", () => {
   const disk = new SimDisk();
   const entries =
     '[1,"started",""]\n[2,"left","b"]\n[3,"joined","me"]\n[4,"paused","","5 s"]\n[5,"stopped",""]\n';
@@ -188,7 +188,7 @@ Deno.test("Journal: a renamed node takes its file over with a warning, and a fil
 
 const countsOf = (journal: Journal) => journal.between(0, Infinity).map(({ count }) => count ?? 0);
 
-Deno.test("Tally: repeats share an entry for an hour, until a break, and their count survives a crash", () => {
+Deno.test("Tally: repeats share one entry for up to an hour or until they pause, and their count survives a crash", () => {
   const { clock, journal, open } = setUp();
   const tally = new Tally(clock, journal);
   for (const minutes of [...Array(89).fill(1), 11, 0]) {
@@ -199,7 +199,7 @@ Deno.test("Tally: repeats share an entry for an hour, until a break, and their c
   deepEqual(open().between(0, Infinity), journal.between(0, Infinity));
 });
 
-Deno.test("Tally: 5 000 user events a second cause six writes a minute, and are all counted", () => {
+Deno.test("Tally: a minute of 5,000 user events per second writes at most a dozen lines, and every event is counted", () => {
   const { clock, disk, journal, open } = setUp();
   const tally = new Tally(clock, journal);
   for (let second = 0; second < 60; second++) {
@@ -211,7 +211,7 @@ Deno.test("Tally: 5 000 user events a second cause six writes a minute, and are 
   equal(countsOf(open()).reduce((a, b) => a + b), 300_000);
 });
 
-Deno.test("Tally: user events with ever new names keep their share, and push no failure out", () => {
+Deno.test("Tally: user events with unique names take a bounded number of entries, and do not push out a failure", () => {
   const { clock, journal, open } = setUp();
   const tally = new Tally(clock, journal);
   journal.add("failed", "a");

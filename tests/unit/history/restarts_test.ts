@@ -34,7 +34,7 @@ const away = (name: string, minute: number, seconds: number, how?: Absence["how"
   return { name, fromMs: minute * MINUTE, toMs: minute * MINUTE + seconds * SECOND, ...how && { how } };
 };
 
-Deno.test("history: an agent that was killed four times has one sentence, whether or not the others noticed", () => {
+Deno.test("history: an agent that was killed four times is reported in one sentence, whether or not the others noticed", () => {
   for (const seconds of [0.2, 10]) {
     deepEqual(tellAbsences(...[1, 2, 3, 4].map((minute) => away("d", minute, seconds, "killed"))), [
       "1: The agent on d exited unexpectedly 4 times (last at 4 min), and started again each time.",
@@ -42,7 +42,7 @@ Deno.test("history: an agent that was killed four times has one sentence, whethe
   }
 });
 
-Deno.test("history: a single crash is told with the time of the absence, and a long one with its failure", () => {
+Deno.test("history: a short crash is reported with its downtime, and a long one as a failure and a return", () => {
   deepEqual(tellAbsences(away("d", 1, 21.5, "killed")), [
     "1: The agent on d exited unexpectedly, and started again after 20 s.",
   ]);
@@ -83,11 +83,11 @@ Deno.test("history: a rolling restart hides neither a crash nor a member that di
   );
 });
 
-Deno.test("history: an agent that was stopped for an hour has not failed", () => {
+Deno.test("history: an agent that was stopped for an hour is not reported as failed", () => {
   deepEqual(tellAbsences(away("d", 1, 3_600)), ["1: The agent on d stopped.", "61: The agent on d started."]);
 });
 
-Deno.test("history: the setup of new hosts is no part of a rolling restart", () => {
+Deno.test("history: restarts during the setup of new hosts are not reported as a rolling restart", () => {
   const installed = (minute: number) => [
     at(minute * MINUTE - 40 * SECOND, "started"),
     at(minute * MINUTE - SECOND, "stopped"),

@@ -18,7 +18,7 @@ function split(sides: readonly string[][], more: (name: string) => ReturnType<ty
 
 const HALVES = "10: The cluster was split for 24 s: a, b and c were on one side, x, y and z on the other.";
 
-Deno.test("history: a partition that has healed is one sentence with its sides", () => {
+Deno.test("history: a healed partition is reported in one sentence that lists its sides", () => {
   deepEqual(tell(...split([LEFT, RIGHT])), [HALVES]);
   deepEqual(tell(...split([LEFT, ["x"]])), [
     "10: x was cut off from the other members for 24 s. Its agent kept running.",
@@ -28,11 +28,11 @@ Deno.test("history: a partition that has healed is one sentence with its sides",
   ]);
 });
 
-Deno.test("history: members without a history are placed on their side of a split", () => {
+Deno.test("history: members without a history are placed on their side of a partition", () => {
   deepEqual(tell(...split([LEFT, RIGHT]).filter(({ name }) => name !== "c" && name !== "z")), [HALVES]);
 });
 
-Deno.test("history: a split is found if it was too short for every member to be declared failed", () => {
+Deno.test("history: a partition is detected even if it was too short for every member to be declared failed", () => {
   const sides = [
     ...LEFT.map((name) => witness(name, lost(["x"], FROM, TO))),
     ...RIGHT.map((name) => witness(name, lost(["a"], FROM, TO))),
@@ -40,7 +40,7 @@ Deno.test("history: a split is found if it was too short for every member to be 
   deepEqual(tell(...sides), [HALVES]);
 });
 
-Deno.test("history: old gossip after a split is no failure, but a crash during the split is one", () => {
+Deno.test("history: stale gossip after a partition is not reported as a failure, but a crash during the partition is", () => {
   deepEqual(tell(...split([LEFT, RIGHT], (name) => name === "a" ? lost(["b"], TO + 100, TO + 400) : [])), [
     HALVES,
   ]);
@@ -50,7 +50,7 @@ Deno.test("history: old gossip after a split is no failure, but a crash during t
   ]);
 });
 
-Deno.test("history: a split that repeats itself has one sentence, and one without an end says so", () => {
+Deno.test("history: a recurring partition is reported in one sentence, and an unhealed one as lasting to the end of the period", () => {
   const again = (name: string) =>
     lost(LEFT.includes(name) ? RIGHT : LEFT, FROM + 2 * MINUTE, FROM + 3 * MINUTE);
   deepEqual(tell(...split([LEFT, RIGHT], again)), [
@@ -62,7 +62,7 @@ Deno.test("history: a split that repeats itself has one sentence, and one withou
   deepEqual(tell(...unhealed), [HALVES.replace("for 24 s", "until the end of this period")]);
 });
 
-Deno.test("history: two agents that were down one after the other were not split", () => {
+Deno.test("history: two agents that each saw the other's downtime are not reported as partitioned", () => {
   const a = [
     at(MINUTE, "failed", "b"),
     at(2 * MINUTE, "stopped"),
@@ -77,7 +77,7 @@ Deno.test("history: two agents that were down one after the other were not split
   deepEqual(tell(witness("a", a), witness("b", b)).filter((line) => /split|cut/.test(line)), []);
 });
 
-Deno.test("history: while the network is cut, one side does not claim that the other side has failed", () => {
+Deno.test("history: during a partition, one side reports the other as either failed or cut off", () => {
   const failures = RIGHT.map((name) => at(FROM, "failed", name));
   deepEqual(tell(...LEFT.map((name) => witness(name, failures))), [
     "10: x, y and z failed, or a network partition cut them off.",
@@ -87,7 +87,7 @@ Deno.test("history: while the network is cut, one side does not claim that the o
   ]);
 });
 
-Deno.test("history: a member that ran all the time has not failed, even if it has lost nobody itself", () => {
+Deno.test("history: a member that kept running is reported as unreachable, even if it saw no failures itself", () => {
   const others = LEFT.map((name) => witness(name, lost(["x"], FROM, TO)));
   deepEqual(tell(...others, witness("x", [])), [
     "10: x was marked as failed for 24 s, but its agent kept running: the others could not reach it.",
@@ -96,7 +96,7 @@ Deno.test("history: a member that ran all the time has not failed, even if it ha
   deepEqual(tell(...others, witness("x", [], { beginMs: TO }))[0], "10: x failed.");
 });
 
-Deno.test("history: a leave or a join during a split is told once, however late the other side hears of it", () => {
+Deno.test("history: a leave or a join during a partition is reported once, however late the other side hears of it", () => {
   const endMs = FROM + 5 * MINUTE;
   const side = (names: string[], others: string[], heardMs: number) =>
     names.map((name) =>
@@ -112,7 +112,7 @@ Deno.test("history: a leave or a join during a split is told once, however late 
   ]);
 });
 
-Deno.test("history: an agent that restarts during a split stays on its side", () => {
+Deno.test("history: an agent that restarts during a partition stays on its side", () => {
   const [a, ...others] = split([LEFT, RIGHT]);
   const restarted = witness("a", [
     ...a!.entries.slice(0, 3),
@@ -122,7 +122,7 @@ Deno.test("history: an agent that restarts during a split stays on its side", ()
   deepEqual(tell(restarted, ...others), [HALVES, "10: The agent on a restarted, which took 500 ms."]);
 });
 
-Deno.test("history: a member is not put beside one that it has lost, even if that one has not lost it", () => {
+Deno.test("history: two members are on different sides of a partition even if only one of them lost contact with the other", () => {
   const witnesses = [
     ...["a", "b"].map((name) => witness(name, lost(["x", "y", "z"], FROM, TO))),
     ...["x", "y"].map((name) => witness(name, lost(["a", "b", "z"], FROM, TO))),

@@ -5,7 +5,7 @@ import { tellHistory } from "../../../lib/history/story.ts";
 import { at, MINUTE, tell, witness } from "./witnesses.ts";
 import { cpuMsOf } from "../../support/thread_cpu.ts";
 
-Deno.test("history: what several agents saw within seconds is told once, with the time of the absence", () => {
+Deno.test("history: an incident that several agents saw within seconds is reported once, and a return includes the downtime", () => {
   const saw = (delayMs: number) => [
     at(10 * MINUTE + delayMs, "failed", "web3"),
     at(12 * MINUTE + delayMs, "returned", "web3"),
@@ -18,7 +18,7 @@ Deno.test("history: what several agents saw within seconds is told once, with th
   ]);
 });
 
-Deno.test("history: what only one of several agents saw is told as its report, not as a fact", () => {
+Deno.test("history: an incident that only one of several agents saw is attributed to that agent, not stated as fact", () => {
   const lost = ["b", "c", "d"].map((name, i) => at(10 * MINUTE + i * 100, "failed", name));
   deepEqual(
     tell(witness("a", lost), witness("b", []), witness("c", []), witness("d", [])),
@@ -26,7 +26,7 @@ Deno.test("history: what only one of several agents saw is told as its report, n
   );
 });
 
-Deno.test("history: clocks that are wrong by hours do not tear the reports of one event apart", () => {
+Deno.test("history: reports of the same incident are merged even if the agents' clocks differ by hours", () => {
   const ahead = 3 * 60 * MINUTE;
   deepEqual(
     tell(
@@ -37,7 +37,7 @@ Deno.test("history: clocks that are wrong by hours do not tear the reports of on
   );
 });
 
-Deno.test("history: a member that fails and returns at a new address within a millisecond has not failed last", () => {
+Deno.test("history: a failure is listed before a move to a new address in the same millisecond", () => {
   const entries = [
     at(0, "joined", "web3", "10.0.0.3:7946"),
     at(10 * MINUTE, "failed", "web3"),
@@ -50,7 +50,7 @@ Deno.test("history: a member that fails and returns at a new address within a mi
   ]);
 });
 
-Deno.test("history: a member that fails again and again has one sentence", () => {
+Deno.test("history: a member's repeated failures are reported in one sentence", () => {
   const entries = Array.from({ length: 12 }, (_, i) => [
     at((10 + i) * MINUTE, "failed", "web3"),
     at((10 + i) * MINUTE + 20_000, "returned", "web3"),
@@ -62,7 +62,7 @@ Deno.test("history: a member that fails again and again has one sentence", () =>
   ]);
 });
 
-Deno.test("history: an agent that has just started does not report its first members as news", () => {
+Deno.test("history: the members that an agent finds right after it starts are not reported as joining", () => {
   const early = at(0, "joined", "c", "10.0.0.3:7946");
   deepEqual(
     tell(
@@ -80,7 +80,7 @@ Deno.test("history: an agent that has just started does not report its first mem
   );
 });
 
-Deno.test("history: pauses, handlers and problems are told with the agent that reports them", () => {
+Deno.test("history: a pause or a handler failure names the agent that recorded it", () => {
   deepEqual(
     tell(
       witness("a", [
@@ -97,7 +97,7 @@ Deno.test("history: pauses, handlers and problems are told with the agent that r
   );
 });
 
-Deno.test("history: what a new member learns about the old ones is no news, even in a small cluster", () => {
+Deno.test("history: existing members are not reported as joining when a new member meets them, even in a small cluster", () => {
   const start = (ms: number, ...others: string[]) => [
     at(ms, "started"),
     ...others.map((name) => at(ms + 500, "joined", name)),
@@ -117,7 +117,7 @@ Deno.test("history: what a new member learns about the old ones is no news, even
   );
 });
 
-Deno.test("history: agents that did not run do not count as witnesses against the one that did", () => {
+Deno.test("history: failures that only one agent saw are stated as fact if the other agents were down", () => {
   const crashed = [
     at(MINUTE, "left", "old"),
     at(30 * MINUTE, "started", "", "unexpectedly"),
@@ -136,7 +136,7 @@ Deno.test("history: agents that did not run do not count as witnesses against th
   );
 });
 
-Deno.test("history: one of three that was cut off does not turn the others into failed members", () => {
+Deno.test("history: when one of three members is cut off, the other two are not reported as failed", () => {
   deepEqual(
     tell(
       witness("a", [at(MINUTE, "failed", "b"), at(MINUTE, "failed", "c")]),
@@ -147,7 +147,7 @@ Deno.test("history: one of three that was cut off does not turn the others into 
   );
 });
 
-Deno.test("history: a member that failed before the period is not left out when it returns often", () => {
+Deno.test("history: a return from a failure before the period is listed separately from later repeated failures", () => {
   const entries = [0, 1, 2, 3].flatMap((i) => [
     at(10 * i * MINUTE, "returned", "b"),
     ...i < 3 ? [at((10 * i + 5) * MINUTE, "failed", "b")] : [],
@@ -158,7 +158,7 @@ Deno.test("history: a member that failed before the period is not left out when 
   ]);
 });
 
-Deno.test("history: a problem ends with one full stop, and repeats only itself", () => {
+Deno.test("history: each recurring finding gets its own line with a count, and no doubled period", () => {
   const found = (minute: number, name: string) =>
     at(minute * MINUTE, "problem", "handler-failed", `${name} fails since ${minute} min.`);
   deepEqual(tell(witness("a", [1, 2, 3, 4].flatMap((minute) => [found(minute, "x"), found(minute, "y")]))), [
@@ -167,7 +167,7 @@ Deno.test("history: a problem ends with one full stop, and repeats only itself",
   ]);
 });
 
-Deno.test("history: when a busy host delays several agents, one sentence tells it", () => {
+Deno.test("history: simultaneous pauses of several agents are reported in one sentence", () => {
   deepEqual(
     tell(witness("a", [at(0, "paused", "", "1.1 s")]), witness("b", [at(5, "paused", "", "1.4 s")])),
     [
@@ -183,7 +183,7 @@ Deno.test("history: a restart just after a start is not lost", () => {
   ]);
 });
 
-Deno.test("history: thousands of failures at once are told without delay", () => {
+Deno.test("history: thousands of simultaneous failures are summarized in less than a second of CPU time", () => {
   const incidents = Array.from({ length: 4_000 }, (_, i) => {
     return { atMs: i, kind: "failed", about: `web-${i}`, detail: "", seenBy: ["a"], witnesses: 9 } as const;
   });
@@ -194,7 +194,7 @@ Deno.test("history: thousands of failures at once are told without delay", () =>
   ok(ms < 1_000, `${ms} ms`);
 });
 
-Deno.test("history: an agent that has just started does not date a move before the failure", () => {
+Deno.test("history: a member's move is listed after its failure, even if one witness has just started", () => {
   const saw = [at(40 * MINUTE, "failed", "c"), at(40 * MINUTE + 5_000, "moved", "c", "10.0.0.9:7946")];
   const old = at(0, "joined", "c", "10.0.0.3:7946");
   const late = [
@@ -246,7 +246,7 @@ Deno.test("history: upgraded agents do not say that the members of their old clu
   deepEqual(tell(upgraded("a", MINUTE, 100)), ["1: The agent on a started."]);
 });
 
-Deno.test("history: a member without a history that joins a young agent is news", () => {
+Deno.test("history: the join of a member without a history is reported, even if the only witness started recently", () => {
   const entries = [at(0, "started"), at(100, "joined", "b"), at(20_000, "joined", "c")];
   deepEqual(tell(witness("a", entries)), ["0: The agent on a started.", "0: c joined the cluster."]);
   deepEqual(
@@ -272,7 +272,7 @@ Deno.test("history: a finding has one line with its duration, wherever and howev
   ]);
 });
 
-Deno.test("history: a finding has no line if another line says the same about the same member", () => {
+Deno.test("history: a finding is omitted if another line says the same about the same member", () => {
   const found = (name: string) =>
     at(2 * MINUTE, "problem", "process-paused", `The agent on ${name} (x) did not run.`);
   const fails = (command: string) =>
@@ -291,7 +291,7 @@ Deno.test("history: a finding has no line if another line says the same about th
   ]);
 });
 
-Deno.test("history: the failures of a handler on several hosts have one line, with 'at least' for early versions", () => {
+Deno.test("history: a handler's failures on several hosts share one line, which says 'at least' if an older agent sent no count", () => {
   const failure = at(MINUTE, "handler-failed", "go", "exit status 1");
   const counted = witness("a", [{ ...failure, count: 40, lastMs: 9 * MINUTE, detail: "timeout" }]);
   deepEqual(tell(counted, witness("b", [failure])), [
@@ -337,7 +337,7 @@ Deno.test("history: a finding is the same if it lists its members in another ord
   deepEqual(lines.map((line) => line.includes("appeared 2 times")), [true, true]);
 });
 
-Deno.test("history: a member has not joined only because a restarted agent meets it late", () => {
+Deno.test("history: a member is not reported as joining just because a restarted agent meets it late", () => {
   const forgetful = [at(0, "started"), at(100, "joined", "b"), at(9 * MINUTE, "joined", "c")];
   deepEqual(
     tell(witness("a", forgetful), witness("b", [at(5 * MINUTE, "returned", "c")])).join().includes("joined"),
@@ -345,11 +345,11 @@ Deno.test("history: a member has not joined only because a restarted agent meets
   );
 });
 
-Deno.test("history: the end of a finding from before the period has no line", () => {
+Deno.test("history: a solved finding is not shown if it was found before the period", () => {
   deepEqual(tell(witness("a", [at(MINUTE, "solved", "packet-loss", "b loses packets.")])), []);
 });
 
-Deno.test("history: the same reload on several hosts has one line, and so has the service that it removes", () => {
+Deno.test("history: the same reload on several hosts takes one line, and so does the service that it removes", () => {
   const entries = [at(MINUTE, "reloaded", "", "checks"), at(MINUTE + 1, "service-removed", "web")];
   deepEqual(tell(witness("a", entries), witness("b", entries)), [
     "1: A reload changed checks on a and b.",
