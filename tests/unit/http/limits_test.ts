@@ -34,7 +34,7 @@ async function untilOpen(listener: DenoHttpListener, count: number): Promise<voi
   await eventually(`${count} connections`, PATIENCE_MS, () => listener.connectionCount === count, 1);
 }
 
-Deno.test("HTTP limits: a body may have 64 KiB", async () => {
+Deno.test("HTTP limits: a body can be up to 64 KiB", async () => {
   await withServer({}, async ({ port }, source) => {
     const body = (length: number) => JSON.stringify({ name: "x".repeat(length - 11) });
     equal((await send(port, "POST /v1/events", JSON_TYPE, body(BODY_BYTES_MAX))).status, 204);
@@ -60,7 +60,7 @@ Deno.test("HTTP limits: the 65th event stream replaces the first, and HEAD opens
   });
 });
 
-Deno.test("HTTP limits: of the connections without a request, 16 may stay longer than a second", async () => {
+Deno.test("HTTP limits: at most 16 connections can stay open for more than a second without sending a request", async () => {
   const clock = new SimClock();
   const limits = { connectionsMax: 64, timeoutMs: 30_000, unreadBytesMax: Infinity };
   const listener = new DenoHttpListener(HOST, 0, limits, () => Promise.resolve(new Response()), clock);
@@ -127,7 +127,7 @@ Deno.test("HTTP limits: a client that does not read an answer is disconnected in
   listener.close();
 });
 
-Deno.test("HTTP limits: an idle connection makes room for the next, a busy one does not", async () => {
+Deno.test("HTTP limits: a full server closes an idle connection, not a busy one, to accept a new one", async () => {
   const { promise: answered, resolve: answer } = Promise.withResolvers<Response>();
   const { promise: asked, resolve: onAsked } = Promise.withResolvers<void>();
   const { listener, connect } = listen(2, () => {
@@ -151,7 +151,7 @@ Deno.test("HTTP limits: an idle connection makes room for the next, a busy one d
   await Promise.all([closed(busy), closed(next)]);
 });
 
-Deno.test("HTTP limits: an answer that is too large with the unread ones disconnects the slowest client", async () => {
+Deno.test("HTTP limits: when unread responses exceed the total limit, the slowest client is disconnected", async () => {
   // More than the buffers of both sockets.
   const bytes = 32 * 1024 * 1024;
   const body = new Uint8Array(bytes);

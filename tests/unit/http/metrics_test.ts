@@ -13,7 +13,7 @@ Deno.test("metricsText() escapes labels, and takes the type from the name", () =
   equal(metricsText({ x_bytes: ["Help.", 7] }), "# HELP x_bytes Help.\n# TYPE x_bytes gauge\nx_bytes 7\n");
 });
 
-Deno.test("metricsText() shows a histogram in seconds, and counts every value in all ranges above it", () => {
+Deno.test("metricsText() shows a histogram in seconds, with cumulative buckets", () => {
   const histogram = new Histogram([1, 10]);
   for (const ms of [0.5, 1, 1.5, 10, 1_000]) histogram.record(ms);
   equal(

@@ -107,7 +107,7 @@ Deno.test("HTTP API: one member is found by its name, whatever characters it has
   });
 });
 
-Deno.test("HTTP API: a diagnosis of the last ten seconds is given again", async () => {
+Deno.test("HTTP API: a recent diagnosis is reused, but not for a request that adds all=true", async () => {
   await withServer({}, async ({ url }, source) => {
     const first = await get(`${url}/v1/findings`);
     deepEqual(await get(`${url}/v1/findings`), first);
@@ -176,7 +176,7 @@ Deno.test("HTTP API: a proxy such as nginx passes events on at once", async () =
   });
 });
 
-Deno.test("HTTP API: / and /ui lead to the dashboard, also behind a proxy that adds a prefix", async () => {
+Deno.test("HTTP API: / and /ui lead to the dashboard, even behind a proxy that adds a prefix", async () => {
   await withServer({}, async ({ url }) => {
     for (const path of ["/", "/ui"]) {
       const redirect = await fetch(url + path, { redirect: "manual" });

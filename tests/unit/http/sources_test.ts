@@ -73,7 +73,7 @@ Deno.test("HTTP sources: both give the history of a period", async () => {
   });
 });
 
-Deno.test("HTTP sources: an agent without a history says so, and its connection is lost only once", async () => {
+Deno.test("HTTP sources: repeated history requests to an agent without a history fail, but cause only one reconnect", async () => {
   const commands = SERVED_COMMANDS as Map<string, ServedCommand>;
   const known = commands.get("history")!;
   commands.delete("history");
@@ -193,7 +193,7 @@ Deno.test("HTTP sources: over RPC, the next request connects again after the age
   server.close();
 });
 
-Deno.test("HTTP sources: an agent of HashiCorp is asked for what it knows", async () => {
+Deno.test("HTTP sources: reports and diagnoses use a fallback for HashiCorp's agent, which lacks those commands", async () => {
   const commands = SERVED_COMMANDS as Map<string, ServedCommand>;
   const known = [...commands];
   for (const name of ["report", "diagnose"]) commands.delete(name);
@@ -255,7 +255,7 @@ Deno.test("HTTP sources: an invalid expression for tags is refused before the qu
 for (
   const [older, unknown] of [["HashiCorp's", ["report", "diagnose", "history"]], ["an early", ["history"]]]
 ) {
-  Deno.test(`HTTP sources: what ${older} agent lacks is forgotten when a new agent replaces it`, async () => {
+  Deno.test(`HTTP sources: the commands that ${older} agent lacks are tried again after a new agent replaces it`, async () => {
     const commands = SERVED_COMMANDS as Map<string, ServedCommand>;
     const known = [...commands];
     const restore = () => known.forEach(([name, command]) => commands.set(name, command));
