@@ -13,7 +13,7 @@ function hostWith(env: Record<string, string> = {}) {
   return { texts, files, env: (name: string) => env[name] };
 }
 
-Deno.test("a client finds the agent of a cluster and its tokens, also at a new address", () => {
+Deno.test("a client finds the agent of a cluster and its tokens, even at a new address", () => {
   const host = hostWith();
   const locate = agentLocator({ cluster: "cache" }, host);
   equal(locate().address, "127.0.0.1:25001");

@@ -2,7 +2,7 @@ import { deepEqual } from "../../support/assert.ts";
 import { Answers } from "../../../lib/library/answers.ts";
 import { FakePlatform } from "../../support/fakes/platform.ts";
 
-Deno.test("Answers: if a program never finishes its answers, the log and the asker learn why there are no more", () => {
+Deno.test("Answers: with 1024 answers unfinished, the next query is declined with a reason, which is also logged", () => {
   const lines: string[] = [];
   const reasons: string[] = [];
   const logger = { enabled: () => true, log: (_: number, text: string) => void lines.push(text) };

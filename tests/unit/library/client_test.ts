@@ -148,7 +148,7 @@ Deno.test("Client: on a host with the service, the error points to systemd", asy
   await rejects(agent.connect(), { message: /\)\. Run "systemctl status serf" there, or set "address"/ });
 });
 
-Deno.test("Client: a request during an interruption waits, at most 5 s", async () => {
+Deno.test("Client: a request waits up to 5 s for a stopped agent to return", async () => {
   const agent = new Agent();
   const client = await agent.connect();
   agent.stop();
@@ -181,7 +181,7 @@ Deno.test("Client: a request succeeds if the agent is back, however long it was 
   client.close();
 });
 
-Deno.test("Client: mistakes are errors of their call, and the connection stays", async () => {
+Deno.test("Client: invalid arguments fail only their own call, and the connection stays open", async () => {
   const agent = new Agent();
   await rejects(
     agent.connect("web1:7373" as ClientOptions),
@@ -198,7 +198,7 @@ Deno.test("Client: mistakes are errors of their call, and the connection stays",
   equal(agent.dialedAtMs.length, 1);
 });
 
-Deno.test("Client: a silent agent counts as gone, also without a request", async () => {
+Deno.test("Client: a silent agent counts as gone, even without a request", async () => {
   const agent = new Agent();
   const client = await agent.connect();
   const events = client.events();
@@ -240,7 +240,7 @@ Deno.test("Client: close() also ends a connection that a silent host does not ac
   equal(signal?.aborted, true);
 });
 
-Deno.test("Client: a server that is no agent is an error that says so", async () => {
+Deno.test("Client: connecting to a server that is not an agent fails with an error that says so", async () => {
   const agent = new Agent();
   agent.platform.dialStream = () => {
     const [client, server] = connectionPair();
@@ -252,7 +252,7 @@ Deno.test("Client: a server that is no agent is an error that says so", async ()
   });
 });
 
-Deno.test("Client: a query ends with its connection, and its answers are copies", async () => {
+Deno.test("Client: a query yields the answers that arrived, and throws when the connection is lost", async () => {
   const agent = new Agent();
   const client = await agent.connect();
   const answers = client.query("load", "x");

@@ -39,7 +39,7 @@ testBoth("a call with an aborted signal throws its reason, and has no effect", a
 });
 
 testBoth(
-  "a signal ends the calls that wait, and those that wait for their turn are not sent",
+  "aborting a signal rejects the pending calls, and queued calls are never sent",
   async (world) => {
     const a = await world.start("a");
     const b = await world.start("b");
@@ -63,7 +63,7 @@ testBoth(
   },
 );
 
-Deno.test("Client: a signal ends the wait for an agent that is away, and nothing is sent later", async () => {
+Deno.test("Client: aborting a signal rejects the calls that are waiting for a reconnect, and they are never sent", async () => {
   const world = new World("Client");
   const a = await world.start("a");
   const controller = new AbortController();
@@ -84,7 +84,7 @@ Deno.test("Client: a signal ends the wait for an agent that is away, and nothing
   deepEqual(asked, []);
 });
 
-Deno.test("Member: a signal ends a start and a leave, and frees the port", async () => {
+Deno.test("Member: aborting a signal interrupts a start or a leave, and closes the member", async () => {
   const world = new World("Member");
   const controller = new AbortController();
   const a = await world.start("a") as Member;
@@ -101,7 +101,7 @@ Deno.test("Member: a signal ends a start and a leave, and frees the port", async
   await world.wait(a.leave("SIGTERM" as never));
 });
 
-testBoth("await using ends it, and its calls then have the code SERF_CLOSED", async (world) => {
+testBoth("after disposal by `await using`, calls fail with SERF_CLOSED", async (world) => {
   const a = await world.start("a");
   const b = await world.start("b");
   equal(b.name, "b");
@@ -123,28 +123,31 @@ testBoth("await using ends it, and its calls then have the code SERF_CLOSED", as
   await world.wait(a[Symbol.asyncDispose]());
 });
 
-Deno.test("Member: in a test network, await using does not wait for the time to pass", async () => {
+Deno.test("Member: in a test network, `await using` leaves the cluster without waiting for virtual time to pass", async () => {
   const network = new TestNetwork();
   const [a, b] = await network.start("a", "b");
   await b[Symbol.asyncDispose]();
   await network.until(async () => (await a.stats()).alone?.reason === "left");
 });
 
-testBoth("tags and queries that are too large have a code, and wrong arguments have none", async (world) => {
-  const a = await world.start("a");
-  const long = "x".repeat(2_000);
-  const calls = [a.setTags({ long }), (async () => await a.query("q", long).next())(), a.emit(7 as never)];
-  const errors = await world.wait(Promise.all(calls.map(reasonOf)));
-  deepEqual(errors.map((error) => error instanceof SerfError && error.code), [
-    "SERF_TOO_LARGE",
-    "SERF_TOO_LARGE",
-    false,
-  ]);
-  class Own extends SerfError {}
-  ok(!(errors[0] instanceof Own) && new Own("SERF_BUSY", "") instanceof Own);
-});
+testBoth(
+  "oversized tags and queries fail with SERF_TOO_LARGE, but an argument of the wrong type is not a SerfError",
+  async (world) => {
+    const a = await world.start("a");
+    const long = "x".repeat(2_000);
+    const calls = [a.setTags({ long }), (async () => await a.query("q", long).next())(), a.emit(7 as never)];
+    const errors = await world.wait(Promise.all(calls.map(reasonOf)));
+    deepEqual(errors.map((error) => error instanceof SerfError && error.code), [
+      "SERF_TOO_LARGE",
+      "SERF_TOO_LARGE",
+      false,
+    ]);
+    class Own extends SerfError {}
+    ok(!(errors[0] instanceof Own) && new Own("SERF_BUSY", "") instanceof Own);
+  },
+);
 
-Deno.test("Member: a pause in which it can have failed is a gap, and a shorter one is none", async () => {
+Deno.test("Member: a pause is reported as a gap only if it was long enough for the member to be declared failed", async () => {
   const world = new World("Member");
   const a = await world.start("a");
   const events = await world.follow(a);
@@ -222,13 +225,13 @@ testBoth("stats() says why a member is alone", async ({ kind }) => {
   equal(await why(), "failed");
 });
 
-Deno.test("Member: the name of a host that does not resolve says nothing about keys", async () => {
+Deno.test("Member: an unresolvable host is reported as unreachable, even if its name contains 'encryption'", async () => {
   const a = await new World("Member").start("a", { join: ["encryption-api.invalid"] });
   const { alone } = await a.stats();
   equal(alone?.reason, "unreachable", alone?.text);
 });
 
-Deno.test("Member: a copy and the JSON of a member have its address", async () => {
+Deno.test("Member: the host property survives object spread and JSON.stringify()", async () => {
   const [a] = await new TestNetwork().start("a");
   deepEqual([{ ...a }.host, JSON.parse(JSON.stringify(a)).host], [a.host, a.host]);
 });

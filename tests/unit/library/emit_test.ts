@@ -20,7 +20,7 @@ async function pair() {
   return { platform, a, b, heard: (count: number) => inTime(platform, read(count)) };
 }
 
-Deno.test("Member: a message arrives if the member closes when emit() has resolved", async () => {
+Deno.test("Member: a message is delivered even if the member closes as soon as emit() resolves", async () => {
   const { platform, a, heard } = await pair();
   await inTime(
     platform,
@@ -29,7 +29,7 @@ Deno.test("Member: a message arrives if the member closes when emit() has resolv
   deepEqual(await heard(2), ["first", "second"]);
 });
 
-Deno.test("Member: close() first passes on the messages of calls of emit() that wait", async () => {
+Deno.test("Member: close() first sends the messages of pending emit() calls", async () => {
   const { platform, a, heard } = await pair();
   const texts = Array.from({ length: 500 }, (_, i) => `${i}`.padEnd(200));
   const calls = texts.map((text) => a.emit("clear", text));
@@ -38,7 +38,7 @@ Deno.test("Member: close() first passes on the messages of calls of emit() that 
   deepEqual(await heard(500), texts);
 });
 
-Deno.test("Member: close() passes a burst on, although its first receiver has just crashed", async () => {
+Deno.test("Member: a burst sent just before close() is delivered, even if its first receiver has just crashed", async () => {
   const { platform, a, b } = await pair();
   // The only other member gets the first message, and stays the first receiver.
   await inTime(platform, a.emit("first"));

@@ -35,14 +35,14 @@ async function namesOf(member: Member): Promise<string[]> {
   return (await member.members()).map(({ name }) => name).sort();
 }
 
-Deno.test("a Member joins an address in its snapshot only under the name that was there", async () => {
+Deno.test("a Member rejoins an address from its snapshot only if the member there still has the same name", async () => {
   const { listOf, restart } = await afterOutage();
   await restart({ snapshot: "serf.snapshot" });
   deepEqual(await listOf("stranger"), ["stranger"]);
   deepEqual(await listOf("a"), ["a", "b"]);
 });
 
-Deno.test("a Member joins any member at an address of its option `join`", async () => {
+Deno.test("a Member joins any member at an address in its `join` option", async () => {
   const { join, listOf, restart } = await afterOutage();
   await restart({ snapshot: "serf.snapshot", join });
   deepEqual(await listOf("successor"), ["b", "successor"]);

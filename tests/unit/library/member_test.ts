@@ -53,7 +53,7 @@ Deno.test("Member: a stream begins with the members, and continues with their ch
   equal(await a.closed, undefined);
 });
 
-Deno.test("Member: after too many unread events, a stream continues with the present members", async () => {
+Deno.test("Member: after too many unread events, a stream reports a gap with the current member list", async () => {
   const { platform, a, b } = await pairOf();
   const events = a.events();
   await next(platform, events);
@@ -94,7 +94,7 @@ async function printedBy(run: () => Promise<void>): Promise<string[]> {
 
 const KEYS = ["AAAAAAAAAAAAAAAAAAAAAA==", "BAAAAAAAAAAAAAAAAAAAAA=="];
 
-Deno.test("Member: without a log, a rejected join is printed once, also if the member reaches itself", async () => {
+Deno.test("Member: without a log, a rejected join is printed once, even if the member reaches itself", async () => {
   const cases: [theirs: MemberOptions, ours: MemberOptions, cause: RegExp][] = [
     [{ encryptKey: KEYS[0] }, { encryptKey: KEYS[1] }, /No installed keys could decrypt.*"encryptKey"$/],
     [{ encryptKey: KEYS[0] }, {}, /encryption is not configured/],
@@ -119,7 +119,7 @@ Deno.test("Member: without a log, a rejected join is printed once, also if the m
   }
 });
 
-Deno.test("Member: without a log, a snapshot that is another file is printed, and the file stays", async () => {
+Deno.test("Member: without a log, a warning is printed if the snapshot path holds another kind of file, which is left intact", async () => {
   const { platform, start } = newNetwork();
   const disk = new SimDisk();
   disk.content = new TextEncoder().encode("{}");
@@ -135,7 +135,7 @@ Deno.test("Member: without a log, a snapshot that is another file is printed, an
   equal(new TextDecoder().decode(disk.content), "{}");
 });
 
-Deno.test("Member: without a log, late and crashed members and foreign clusters print nothing", async () => {
+Deno.test("Member: without a log, nothing is printed about members that start late, crash or belong to another cluster", async () => {
   const lines = await printedBy(async () => {
     const { platform, start } = newNetwork();
     const a = await start("a", "10.0.0.1", { join: ["10.0.0.2"] });
@@ -149,7 +149,7 @@ Deno.test("Member: without a log, late and crashed members and foreign clusters 
   deepEqual(lines, []);
 });
 
-Deno.test("Member: an answer that is too long is printed at both ends, but a late one is not", async () => {
+Deno.test("Member: an oversized answer prints an error on both members, but a late answer prints nothing", async () => {
   const lines = await printedBy(async () => {
     const { platform, a, b } = await pairOf();
     let answerLate = (_: string) => {};
@@ -164,7 +164,7 @@ Deno.test("Member: an answer that is too long is printed at both ends, but a lat
   match(lines[1]!, /^serf-agent: Lost the response from a for query long: .*exceeds limit/);
 });
 
-Deno.test("Member: an answer that throws is printed, unless the program has a log", async () => {
+Deno.test("Member: an error thrown by a query handler is printed, unless the program has a log", async () => {
   const logged: string[] = [];
   const log: Log = (level, text) => void logged.push(`${level} ${text}`);
   const lines = await printedBy(async () => {
@@ -178,7 +178,7 @@ Deno.test("Member: an answer that throws is printed, unless the program has a lo
   ok(logged.includes('error library: No answer to the query "load": no idea'));
 });
 
-Deno.test("Member: a join that ends after the member announces no further attempt", async () => {
+Deno.test("Member: a join that fails after close() does not log that it will try again", async () => {
   const { platform, start } = newNetwork();
   let fail = (_: Error) => {};
   platform.resolveHost = () => new Promise((_, reject) => fail = reject);
@@ -217,7 +217,7 @@ Deno.test("Member: queries end at once when all have answered or declined", asyn
   deepEqual(await ask("load"), []);
 });
 
-Deno.test("Member: an invalid expression ends the loop over the answers with an error", async () => {
+Deno.test("Member: iterating over a query's answers throws if a tag filter is not a valid regular expression", async () => {
   const { platform, a } = await pairOf();
   await loadRe2();
   const answers = a.query("load", "", { tags: { role: "(" } });
@@ -226,7 +226,7 @@ Deno.test("Member: an invalid expression ends the loop over the answers with an 
   deepEqual(await inTime(platform, none.next()), { done: true, value: undefined });
 });
 
-Deno.test("Member: without a name, a member on another port can join the one on its host", async () => {
+Deno.test("Member: the default name includes a non-default port, so two members on one host can join each other", async () => {
   const { start } = newNetwork();
   const first = await start("host", "10.0.0.1", { name: undefined });
   const join = "10.0.0.9, 10.0.0.1".split(",");
@@ -235,7 +235,7 @@ Deno.test("Member: without a name, a member on another port can join the one on 
   equal((await first.members()).length, 2);
 });
 
-Deno.test("Member: the loser of a name conflict tells its streams and its program why", async () => {
+Deno.test("Member: the loser of a name conflict closes, and gives the reason in `closed` and in later calls", async () => {
   const { platform, start, a } = await pairOf();
   await start("c", "10.0.0.3", { join: ["10.0.0.1"] });
   const twin = await start("a", "10.0.0.4", { join: ["10.0.0.2"] });
@@ -249,7 +249,7 @@ Deno.test("Member: the loser of a name conflict tells its streams and its progra
   await rejects(loser!.emit("x"), { message: reason!.message });
 });
 
-Deno.test("Member: a stream throws the reason of the end", async () => {
+Deno.test("Member: an event stream throws the reason when a name conflict closes the member", async () => {
   const { platform, start, a, b } = await pairOf();
   const c = await start("c", "10.0.0.3", { join: ["10.0.0.1"] });
   const twin = await start("b", "10.0.0.4", { join: ["10.0.0.1"] });
@@ -306,7 +306,7 @@ Deno.test("Member: with only a snapshot, a member starts at once if the others a
   equal((await again.members()).length, 2);
 });
 
-Deno.test("Member: without a log, two members that keep the same name are printed", async () => {
+Deno.test("Member: without a log, an unresolved name conflict is printed", async () => {
   const lines = await printedBy(async () => {
     const { platform, start } = newNetwork();
     await start("api", "10.0.0.1");
@@ -316,7 +316,7 @@ Deno.test("Member: without a log, two members that keep the same name are printe
   match(lines[0]!, /^serf-agent: No member voted on which agent owns the name 'api'.*Rename one of the two/);
 });
 
-Deno.test("Member: with the new and the old key, a member joins in each step of a change of the key", async () => {
+Deno.test("Member: a member with both the new and the old key can join at every step of a key rotation", async () => {
   const [old, key] = KEYS as [string, string];
   for (const theirs of [[old, key], [key, old], [key]]) {
     const { start } = newNetwork();
@@ -339,11 +339,11 @@ Deno.test("Member: queries and answers can have the documented sizes", async () 
   equal((await inTime(platform, a.query("q", "y".repeat(850)).next())).value.text.length, 60_000);
 });
 
-Deno.test("Member: an empty address to advertise is as if it were not given", async () => {
+Deno.test("Member: an empty advertise address is ignored", async () => {
   equal((await newNetwork().start("a", "10.0.0.1", { advertise: "" })).host, "10.0.0.1");
 });
 
-Deno.test("Member: an invalid option is an error of one line", async () => {
+Deno.test("Member: an invalid option is rejected with a one-line error", async () => {
   const { start } = newNetwork({ taken: ["10.0.0.9:7946"] });
   const cases: [MemberOptions, RegExp][] = [
     [{ name: "" }, /^The node name must not be empty$/],
@@ -381,7 +381,7 @@ Deno.test("Member: an invalid option is an error of one line", async () => {
   for (const [options, message] of cases) await rejects(start("a", "10.0.0.1", options), { message });
 });
 
-Deno.test("Member: errors of calls say what is wrong", async () => {
+Deno.test("Member: an invalid call fails with an error that says what is wrong", async () => {
   const { platform, a } = await pairOf();
   await rejects(a.emit("x", "y".repeat(600)), /exceeds configured limit of 512 bytes/);
   await a.emit("x", "y".repeat(469));

@@ -30,7 +30,7 @@ Deno.test("Member: a refused query is not sent, because HashiCorp's agents would
   deepEqual([sent.includes("refused"), sent.includes("accepted")], [false, true]);
 });
 
-Deno.test("Member: a query that waits for its check keeps its payload, and ends at a close", async () => {
+Deno.test("Member: a query whose filter is still being validated keeps a copy of its payload, and ends if the member closes", async () => {
   const { platform, a } = await pair();
   const payload = new TextEncoder().encode("v1");
   const options = { tags: { role: "^web$" } };

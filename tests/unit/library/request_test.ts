@@ -26,7 +26,7 @@ testBoth("a request returns the answer of one member, with 60 KB in both directi
   equal((await world.wait(c.stats())).counters.answersSent, 0);
 });
 
-testBoth("the error of a request says at once why there is no answer", async (world) => {
+testBoth("a request that cannot be answered fails immediately, with a code that says why", async (world) => {
   const a = await world.start("a");
   const b = await world.start("b");
   b.answer("throws", () => Promise.reject(new RangeError("response exceeds limit\nof mine")));
@@ -55,29 +55,32 @@ testBoth("the error of a request says at once why there is no answer", async (wo
   deepEqual(world.lines.filter((line) => line.includes("Lost")), []);
 });
 
-testBoth("a request whose handler may have run ends with a timeout, or with the close", async (world) => {
-  const a = await world.start("a");
-  const b = await world.start("b");
-  b.answer("slow", never);
-  await world.pass(500);
-  equal(await world.wait(codeOf(a.request("b", "slow", "", { timeoutMs: 900 })), 1_000), "SERF_TIMEOUT");
-  const running = codeOf(a.request("b", "slow", "", { timeoutMs: 60_000 }));
-  await world.pass(100);
-  b.close();
-  equal(await world.wait(running), "SERF_TIMEOUT");
-  world.agents.get("b")?.shutdown();
-  await world.pass(10_000);
-  equal(await world.wait(codeOf(a.request("b", "slow"))), "SERF_UNKNOWN_MEMBER");
-  a.answer("slow", never);
-  const many = times(100, () => codeOf(a.request("a", "slow")));
-  a.close();
-  deepEqual(
-    new Set(await world.wait(Promise.all([...many, codeOf(a.request("a", "slow"))]))),
-    new Set(["SERF_CLOSED"]),
-  );
-});
+testBoth(
+  "a request whose handler may have run fails with SERF_TIMEOUT, or with SERF_CLOSED if the caller closes",
+  async (world) => {
+    const a = await world.start("a");
+    const b = await world.start("b");
+    b.answer("slow", never);
+    await world.pass(500);
+    equal(await world.wait(codeOf(a.request("b", "slow", "", { timeoutMs: 900 })), 1_000), "SERF_TIMEOUT");
+    const running = codeOf(a.request("b", "slow", "", { timeoutMs: 60_000 }));
+    await world.pass(100);
+    b.close();
+    equal(await world.wait(running), "SERF_TIMEOUT");
+    world.agents.get("b")?.shutdown();
+    await world.pass(10_000);
+    equal(await world.wait(codeOf(a.request("b", "slow"))), "SERF_UNKNOWN_MEMBER");
+    a.answer("slow", never);
+    const many = times(100, () => codeOf(a.request("a", "slow")));
+    a.close();
+    deepEqual(
+      new Set(await world.wait(Promise.all([...many, codeOf(a.request("a", "slow"))]))),
+      new Set(["SERF_CLOSED"]),
+    );
+  },
+);
 
-testBoth("with lost and doubled packets, each request runs once and is answered", async (world) => {
+testBoth("with lost and duplicated packets, each request runs once and is answered", async (world) => {
   const a = await world.start("a");
   const b = await world.start("b");
   const runs: string[] = [];
@@ -140,7 +143,7 @@ testBoth(
   },
 );
 
-Deno.test("a query whose loop ends with its only answer does not delay the next one", async () => {
+Deno.test("breaking out of a query's loop after its only answer does not delay the next query", async () => {
   const sent: Results[] = [];
   const calls = new Calls(new World("Member").platform.clock, (_, results) => {
     sent.push(results);
@@ -155,7 +158,7 @@ Deno.test("a query whose loop ends with its only answer does not delay the next 
   }
 });
 
-Deno.test("a burst whose loops end before the acks does not wait for them", async () => {
+Deno.test("a burst of queries does not wait for outstanding acks if the caller breaks out of each loop early", async () => {
   const world = new World("Member");
   const calls = new Calls(world.platform.clock, (_, results) => {
     results.onAsked(["a", "b"]);
@@ -168,7 +171,7 @@ Deno.test("a burst whose loops end before the acks does not wait for them", asyn
   await world.wait(Promise.all(times(100, first)), 3_000);
 });
 
-testBoth("a query ends at once if the answers return undefined or throw", async (world) => {
+testBoth("a query ends at once if all its handlers return undefined or throw", async (world) => {
   const a = await world.start("a");
   const b = await world.start("b");
   a.answer("q", () => undefined);
@@ -178,7 +181,7 @@ testBoth("a query ends at once if the answers return undefined or throw", async 
   deepEqual(world.lines, ['library: No answer to the query "q": no']);
 });
 
-Deno.test("Client: one slow request is answered, although 1 100 others have passed it", async () => {
+Deno.test("Client: a slow request is still answered after 1,100 later requests have overtaken it", async () => {
   const world = new World("Client");
   const a = await world.start("a", {}, "Member");
   const b = await world.start("b");
@@ -205,7 +208,7 @@ Deno.test("Client: a request ends if the agent is frozen, or if the connection b
   equal(await world.wait(codeOf(a.request("b", "x", "", { timeoutMs: 500 })), 2_000), "SERF_TIMEOUT");
 });
 
-Deno.test("Member: a request to the script of an agent says what the script has done", async () => {
+Deno.test("Member: a request to an agent's script returns its output, or fails with a code that says what went wrong", async () => {
   const world = new World("Member");
   const a = await world.start("a");
   const { platform } = await world.startAgent("b", { event_handlers: ["query:run=script"] });

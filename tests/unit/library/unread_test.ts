@@ -29,16 +29,16 @@ async function receive({ platform, member }: Run): Promise<void> {
 }
 
 const ENDS: Record<string, [afterGap: boolean, beforeClose: (run: Run) => Promise<unknown>]> = {
-  "a message waits at close()": [true, receive],
-  "a message waits at leave()": [true, async (run) => {
+  "a message was unread at close()": [true, receive],
+  "a message was unread at leave()": [true, async (run) => {
     await receive(run);
     await inTime(run.platform, run.member.leave());
   }],
-  "a message waits when the program leaves its loop": [true, async (run) => {
+  "a message was unread when the program left its loop": [true, async (run) => {
     await receive(run);
     await run.events.return!();
   }],
-  "a message arrives after the loop": [true, async (run) => {
+  "a message arrived after the loop ended": [true, async (run) => {
     await run.events.return!();
     await receive(run);
   }],
@@ -47,17 +47,17 @@ const ENDS: Record<string, [afterGap: boolean, beforeClose: (run: Run) => Promis
     for (let i = 0; i < 200; i++) await member.emit("burst");
     for (let i = 0; i < 128; i++) await events.next();
   }],
-  "all is read at close()": [false, async (run) => {
+  "every message was read before close()": [false, async (run) => {
     await receive(run);
     await run.events.next();
   }],
-  "all is read at leave(), after the loop": [false, async (run) => {
+  "every message was read and the loop ended before leave()": [false, async (run) => {
     await receive(run);
     await run.events.next();
     await run.events.return!();
     await inTime(run.platform, run.member.leave());
   }],
-  "only a change of a member waits": [
+  "only a member update was unread": [
     false,
     ({ platform, member }) => inTime(platform, member.setTags({ role: "api" })),
   ],
@@ -82,7 +82,7 @@ for (const [name, [afterGap, beforeClose]] of Object.entries(ENDS)) {
   });
 }
 
-Deno.test("Member: afterGap is true after a kill, until a run has read it", async () => {
+Deno.test("Member: after a kill, afterGap stays true across restarts until the program has read it", async () => {
   const platform = new FakePlatform();
   await close(platform, (await start(platform)).member);
   await receive(await start(platform));
