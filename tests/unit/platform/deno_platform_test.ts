@@ -49,7 +49,7 @@ Deno.test("createPlatform() binds gossip and streams, and connects by name", asy
   await nextTurn();
 });
 
-Deno.test("createPlatform() passes errors of timers and sinks to one listener", async () => {
+Deno.test("createPlatform() passes an error that a timer throws to the onFault() listener", async () => {
   const platform = createPlatform();
   const faults: unknown[] = [];
   platform.onFault((error) => faults.push(error));

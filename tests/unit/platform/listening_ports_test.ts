@@ -25,7 +25,7 @@ Deno.test("listeningPorts() has listeners and UDP sockets, but no connections", 
   deepEqual(await portsOf({ tcp, udp: "", tcp6: line(443, "0A"), udp6: "" }), [80, 443]);
 });
 
-Deno.test("listeningPorts() says nothing if it may have missed a port", async () => {
+Deno.test("listeningPorts() returns undefined if it may have missed a port", async () => {
   equal(await portsOf({}), undefined);
   equal(await portsOf({ tcp: "", udp: line(53, "07").repeat(20_000) }), undefined);
   deepEqual(await portsOf({ tcp: line(80, "0A") + line(80, "01").repeat(20_000), udp: "" }), [80]);

@@ -85,7 +85,7 @@ Deno.test("DenoFiles.readText() reads 8 MiB, and refuses a longer or an endless 
     }
   }));
 
-Deno.test("DenoFiles.readText() reads text as Windows' programs save it", async () => {
+Deno.test("DenoFiles.readText() reads text in the encodings that Windows programs use", async () => {
   await inDirectory((directory) => {
     const path = `${directory}/file`;
     const text = '{"node_name":"\u00e9\u{1f600}"}';

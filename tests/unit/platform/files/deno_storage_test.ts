@@ -38,7 +38,7 @@ Deno.test("openDenoStorage() throws Go's text when a file cannot be opened", () 
     equal(await fault(() => openDenoStorage("/dev/null")), "open /dev/null: not a regular file");
   }));
 
-Deno.test("A replacement of a storage keeps the file's mode, and leaves no other file", () =>
+Deno.test("Replacing a storage file keeps its mode, and leaves no temporary file", () =>
   withDirectory(async (directory) => {
     const path = `${directory}/snapshot`;
     const storage = await openDenoStorage(path);
@@ -53,8 +53,7 @@ Deno.test("A replacement of a storage keeps the file's mode, and leaves no other
   }));
 
 Deno.test({
-  name:
-    "A replacement of a storage keeps the owner of another user's file, so that this user's agent can still open it",
+  name: "Replacing another user's storage file keeps its owner and mode",
   // Only root can create such a file.
   ignore: Deno.uid() !== 0,
   fn: () =>
@@ -73,7 +72,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "A replacement of a storage replaces another user's file also if root may not change owners",
+  name: "Replacing another user's storage file succeeds even if root is not allowed to change owners",
   ignore: Deno.uid() !== 0,
   fn: () =>
     withDirectory(async (directory) => {
@@ -96,7 +95,7 @@ Deno.test({
     }),
 });
 
-Deno.test("A replacement of a storage replaces the target of a symbolic link, not the link", () =>
+Deno.test("Replacing a storage file through a symbolic link replaces the target, not the link", () =>
   withDirectory(async (directory) => {
     Deno.mkdirSync(`${directory}/real`);
     Deno.writeTextFileSync(`${directory}/real/file`, "old\n");
@@ -108,7 +107,7 @@ Deno.test("A replacement of a storage replaces the target of a symbolic link, no
     equal(Deno.readTextFileSync(`${directory}/real/file`), "new\n");
   }));
 
-Deno.test("A replacement of a storage keeps the file when it fails", () =>
+Deno.test("A storage file is left intact if replacing it fails", () =>
   withDirectory(async (directory) => {
     const path = `${directory}/snapshot`;
     const storage = await openDenoStorage(path);
@@ -121,7 +120,7 @@ Deno.test("A replacement of a storage keeps the file when it fails", () =>
     equal(Deno.readTextFileSync(path), "old\nwaiting\n");
   }));
 
-Deno.test("A replacement of a storage creates a file that was removed meanwhile", () =>
+Deno.test("Replacing a storage file recreates it if it was deleted", () =>
   withDirectory(async (directory) => {
     const path = `${directory}/snapshot`;
     const storage = await openDenoStorage(path);
@@ -133,7 +132,7 @@ Deno.test("A replacement of a storage creates a file that was removed meanwhile"
   }));
 
 for (const [runtime, disk] of [["Deno", Deno], ["Node.js", nodeDisk]] as const) {
-  Deno.test(`On ${runtime}, a storage tells a deleted file from a deleted directory and from another file`, () =>
+  Deno.test(`On ${runtime}, findMissing() distinguishes a deleted file, a deleted directory and a replaced file`, () =>
     withDirectory(async (directory) => {
       const path = `${directory}/state/snapshot`;
       Deno.mkdirSync(`${directory}/state`);
@@ -156,7 +155,7 @@ for (const [runtime, disk] of [["Deno", Deno], ["Node.js", nodeDisk]] as const) 
     }));
 }
 
-Deno.test("A deleted file is recreated only with permission, with its mode, and never with its directory", () =>
+Deno.test("A deleted file is recreated with its old mode only if mayRecreate() allows it, and its directory never is", () =>
   withDirectory(async (directory) => {
     const path = `${directory}/state/snapshot`;
     let mayRecreate = false;
@@ -192,7 +191,7 @@ Deno.test("A file that is deleted during its last replacement stays deleted", ()
     deepEqual([...Deno.readDirSync(directory)], []);
   }));
 
-Deno.test("After a symbolic link or its target is deleted, the file returns where the next start looks", () =>
+Deno.test("After a symbolic link or its target is deleted, the file is recreated at the configured path", () =>
   withDirectory(async (directory) => {
     const [link, target] = [`${directory}/snapshot`, `${directory}/target`];
     Deno.symlinkSync("target", link);
@@ -212,7 +211,7 @@ Deno.test("Outside Windows, only a slash separates a file from its directory", (
   deepEqual(["snapshot", "state/a\\b"].map((path) => directoryOf(Deno, path)), [".", "state"]);
 });
 
-Deno.test("On Windows, a path with backslashes has a directory too", () =>
+Deno.test("On Windows, a storage finds its directory in a path with backslashes", () =>
   withDirectory(async (directory) => {
     const slashed = (path: string) => path.replaceAll("\\", "/");
     const disk = {
@@ -243,7 +242,7 @@ async function withCwd(run: (change: (directory: string | undefined) => void) =>
   }
 }
 
-Deno.test("A relative path keeps its place after the agent's working directory is deleted", () =>
+Deno.test("A relative path still refers to the same location after the agent's working directory is deleted", () =>
   withCwd((change) => {
     const start = Deno.cwd();
     equal(fromStartPath("state/"), "state/");
@@ -251,7 +250,7 @@ Deno.test("A relative path keeps its place after the agent's working directory i
     deepEqual(["state/", "/state"].map(fromStartPath), [`${start}/state/`, "/state"]);
   }));
 
-Deno.test("The library's relative path keeps its place after the program changes its directory", () =>
+Deno.test("In the library, a relative path still refers to the same file after the program changes its working directory", () =>
   withDirectory((directory) =>
     withCwd(async (change) => {
       change(undefined);
@@ -285,7 +284,7 @@ Deno.test("On Windows, a path with a drive or a leading separator is not relativ
     deepEqual(["C:\\s", "\\\\host\\s", "a\\s"].map(current), ["C:\\s", "\\\\host\\s", "D:\\app/a\\s"]);
   }));
 
-Deno.test("A new storage has the requested mode, also after a replacement", () =>
+Deno.test("A new storage file has the requested mode, even after it is recreated", () =>
   withDirectory(async (directory) => {
     const path = `${directory}/events`;
     const storage = await openDenoStorage(path, { mode: 0o600 });

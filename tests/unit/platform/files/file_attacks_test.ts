@@ -111,7 +111,7 @@ testAttack("DenoFiles and DenoStorage follow a user's link to a file of the same
 });
 
 testAttack(
-  "DenoFiles and DenoStorage refuse a user's link to a missing file at the first start already",
+  "DenoFiles and DenoStorage refuse another user's link to a missing file, and suggest the direct path",
   async (scene) => {
     const { directory, asUser } = scene;
     asUser("mkdir data; ln -s data/file file; ln -s data directory");

@@ -7,7 +7,7 @@ import { ok } from "../../../support/assert.ts";
 const PACKETS = 60;
 const WORK_MS = 2;
 
-Deno.test("bindService(): timers fire although datagrams keep waiting, and no datagram is lost", async () => {
+Deno.test("bindService(): timers still fire while a backlog of datagrams is handled, and no datagram is lost", async () => {
   const { bound, listener, datagrams } = bindService("127.0.0.1", 0, new FaultHook());
   const client = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
   for (let i = 0; i < PACKETS; i++) {

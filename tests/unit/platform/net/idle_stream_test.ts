@@ -55,7 +55,7 @@ async function readReply(conn: Deno.Conn, length: number): Promise<void> {
   for (let count = 0; count < length;) count += (await conn.read(buffer))!;
 }
 
-Deno.test("IdleStream: bytes of any number and value from the peer are one goodbye, and end the stream", async () => {
+Deno.test("IdleStream: any data from the peer counts as a single goodbye, and ends the stream", async () => {
   await withHolder(async ({ world, sink }) => {
     const conn = await world.dial();
     await conn.write(message(1));
@@ -164,7 +164,7 @@ class Holder extends Outcome {
 transport.openExchange(Address.fromHost("127.0.0.1", PORT), message(1), ${PATIENCE_MS}, new Holder());
 `;
 
-Deno.test("IdleStream: the end of the peer's process is reported at once, and whether it sent a goodbye", async () => {
+Deno.test("IdleStream: the exit of the peer's process is reported, along with whether it sent a goodbye", async () => {
   await withHolder(async ({ world, sink }) => {
     const cases: [string, boolean][] = [
       ["idle.close(); Deno.exit(0);", true],

@@ -66,14 +66,14 @@ test("many exchanges share one connection, with and without a window", async ({ 
   deepEqual([transport.counters.streamsAccepted, server.failures], [1, 0]);
 });
 
-test("no more than the window is on its way", async ({ channel }) => {
+test("no more than one window of data arrives at a time", async ({ channel }) => {
   const counts = [];
   const onBytes = (count) => (counts.push(count), 1_000);
   await channel.exchange(requestFor(100_000, 1_000), { windowBytes: 1_000, onBytes });
   ok(Math.max(...counts) <= 1_000, `${counts}`);
 });
 
-test("it connects again to a server that ends each connection", async ({ transport, server, channel }) => {
+test("each exchange reconnects if the server closes the connection after every reply", async ({ transport, server, channel }) => {
   server.answer = replyTo;
   for (const bytes of [10, 600_000, 10]) {
     equal((await channel.exchange(requestFor(bytes), NO_WINDOW)).length, bytes);
@@ -81,7 +81,7 @@ test("it connects again to a server that ends each connection", async ({ transpo
   equal(transport.counters.streamsAccepted, 3);
 });
 
-test("its errors name the address", async ({ transport, server, channel }) => {
+test("errors include the peer's address", async ({ transport, server, channel }) => {
   server.answer = () => null;
   await rejects(channel.exchange(requestFor(4), NO_WINDOW), { message: `read tcp ${transport.bound}: EOF` });
   server.answer = () => ({ timeoutMs: PATIENCE_MS, create: () => channel.close(), onEnd() {} });

@@ -107,7 +107,7 @@ testShell("runScript() does not wait for input that the script does not read", a
 });
 
 Deno.test({
-  name: "runScript() ends with the shell, and a background process continues",
+  name: "runScript() returns when the shell exits, and leaves background processes running",
   ignore: !ON_UNIX,
   // The background process ends, and its pipe closes, shortly after it writes the file that the test waits for.
   sanitizeOps: false,
@@ -136,7 +136,7 @@ testShell(
 );
 
 testShell(
-  "runScript() never waits for background processes, and closes the output of one at the 65th",
+  "runScript() never waits for background processes, and closes the output of one when 65 are running",
   async () => {
     let closed = 0;
     const start = async () => {
@@ -156,20 +156,23 @@ testShell(
   },
 );
 
-testShell("runScript() names the Windows line ends of a script that the shell does not find", async () => {
-  const path = await Deno.makeTempFile();
-  await Deno.writeTextFile(path, "#!/bin/sh\r\necho x\r\n", { mode: 0o700 });
-  await Deno.chmod(path, 0o700);
-  const { failure } = await run(`${path} argument`);
-  // dash exits with 127, but bash before 5.2, which is /bin/sh on macOS, exits with 126.
-  const { code } = await new Deno.Command("/bin/sh", { args: ["-c", path] }).output();
-  const [problem, command] = failure.split(". Run: ");
-  equal(problem, `exit status ${code}: ${path} has Windows line endings`);
-  await run(command);
-  equal(await Deno.readTextFile(path), "#!/bin/sh\necho x\n");
-  equal((await run("/none")).failure, "exit status 127");
-  await Deno.remove(path);
-});
+testShell(
+  "runScript() says so if a script fails because of Windows line endings, and suggests a command that fixes them",
+  async () => {
+    const path = await Deno.makeTempFile();
+    await Deno.writeTextFile(path, "#!/bin/sh\r\necho x\r\n", { mode: 0o700 });
+    await Deno.chmod(path, 0o700);
+    const { failure } = await run(`${path} argument`);
+    // dash exits with 127, but bash before 5.2, which is /bin/sh on macOS, exits with 126.
+    const { code } = await new Deno.Command("/bin/sh", { args: ["-c", path] }).output();
+    const [problem, command] = failure.split(". Run: ");
+    equal(problem, `exit status ${code}: ${path} has Windows line endings`);
+    await run(command);
+    equal(await Deno.readTextFile(path), "#!/bin/sh\necho x\n");
+    equal((await run("/none")).failure, "exit status 127");
+    await Deno.remove(path);
+  },
+);
 
 testShell("runScript() passes the output of background processes until they close it", async () => {
   const chunks: string[] = [];
@@ -196,24 +199,27 @@ Deno.test(needing([PROC], "runScript() runs the script in its own session"), asy
   deepEqual(stat!.split(" "), [pid, pid, pid], "pid, process group, session");
 });
 
-testShell("runScript() ends all processes of an aborted script, also those that ignore SIGTERM", async () => {
-  const directory = await Deno.makeTempDir();
-  const abort = new AbortController();
-  const stubborn =
-    `sh -c 'trap "touch term" TERM; echo $$ > pid; mv pid alive; while :; do sleep 0.05; done'`;
-  const running = run(`cd ${directory}; ${stubborn} & sleep 60 & wait`, "", {}, abort.signal);
-  await eventually("the processes run", PATIENCE_MS, () => hasFile(`${directory}/alive`));
-  abort.abort();
-  equal((await running).failure, "signal: terminated");
-  ok(hasFile(`${directory}/term`));
-  const pid = Number(Deno.readTextFileSync(`${directory}/alive`));
-  // In a container, the init process may never reap it.
-  const isZombie = () => attempt(() => Deno.readTextFileSync(`/proc/${pid}/stat`))?.includes(" Z ");
-  await eventually("it has ended", PATIENCE_MS, () => !attempt(() => process.kill(pid, 0)) || isZombie());
-  await Deno.remove(directory, { recursive: true });
-});
+testShell(
+  "runScript() kills all processes of an aborted script, even those that ignore SIGTERM",
+  async () => {
+    const directory = await Deno.makeTempDir();
+    const abort = new AbortController();
+    const stubborn =
+      `sh -c 'trap "touch term" TERM; echo $$ > pid; mv pid alive; while :; do sleep 0.05; done'`;
+    const running = run(`cd ${directory}; ${stubborn} & sleep 60 & wait`, "", {}, abort.signal);
+    await eventually("the processes run", PATIENCE_MS, () => hasFile(`${directory}/alive`));
+    abort.abort();
+    equal((await running).failure, "signal: terminated");
+    ok(hasFile(`${directory}/term`));
+    const pid = Number(Deno.readTextFileSync(`${directory}/alive`));
+    // In a container, the init process may never reap it.
+    const isZombie = () => attempt(() => Deno.readTextFileSync(`/proc/${pid}/stat`))?.includes(" Z ");
+    await eventually("it has ended", PATIENCE_MS, () => !attempt(() => process.kill(pid, 0)) || isZombie());
+    await Deno.remove(directory, { recursive: true });
+  },
+);
 
-testShell("runScript() gives an aborted script the time to end by itself", async () => {
+testShell("runScript() gives an aborted script time to exit by itself", async () => {
   const abort = new AbortController();
   const script = "trap 'sleep 0.2; echo bye; exit 0' TERM; echo up; while :; do sleep 0.01; done";
   let output = "";

@@ -19,7 +19,7 @@ async function hold(script: string, closed: string[], name = script) {
   return { output, write, ...rest! };
 }
 
-Deno.test("ScriptOutput holds 64 outputs, then closes the quietest one of the script with the most", async () => {
+Deno.test("ScriptOutput keeps 64 outputs open, then closes the longest-idle output of the script that has the most", async () => {
   const closed: string[] = [];
   const other = await hold("other", closed);
   const first = await hold("daemon", closed, "first");

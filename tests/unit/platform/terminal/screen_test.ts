@@ -32,7 +32,7 @@ Deno.test("openScreen() passes on keys and the end of the terminal, and restores
   equal(output, "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[?7h\x1b[?25h\x1b[?1049l");
 });
 
-Deno.test("openScreen() does not read an input that is no terminal, such as /dev/null", async () => {
+Deno.test("openScreen() does not read an input that is not a terminal, such as /dev/null", async () => {
   const modes: boolean[] = [];
   const received: (string | null)[] = [];
   openScreen(() => {}, (text) => void received.push(text), keys(false, ["q"], modes))();
