@@ -68,7 +68,7 @@ Deno.test("MemberHistory forgets the pings to a member that has failed or left, 
   }
 });
 
-Deno.test("MemberHistory has the address of pings while it is not the advertised one", () => {
+Deno.test("MemberHistory records the source address of a member's pings only while it differs from the advertised one", () => {
   const { history } = historyOfB();
   history.onPing("b", OTHER, false);
   equal(history.of("b").seenFrom, "10.0.0.9:7946");
@@ -87,7 +87,7 @@ Deno.test("MemberHistory keeps the last four accusers, each once", () => {
   equal(accusers[0]!.atMs - accusers[1]!.atMs, 10);
 });
 
-Deno.test("MemberHistory keeps nothing about names that are no members, or no longer", () => {
+Deno.test("MemberHistory keeps nothing about unknown or removed members", () => {
   const { history } = historyOfB();
   history.onPing("forged", OTHER, false);
   history.onSuspicion("forged", "b");
@@ -109,7 +109,7 @@ Deno.test("MemberHistory keeps the last 16 senders of undecryptable packets and 
   deepEqual(history.nameConflicts[0]!.addresses, ["10.0.0.2:7946", "10.0.0.9:7946"]);
 });
 
-Deno.test("MemberHistory has the right age of each event after the wall clock was set back", () => {
+Deno.test("MemberHistory reports the right age of each event after the wall clock was set back", () => {
   const { history, clock } = historyOfB();
   history.onUndecryptable(OTHER, false);
   history.onNameConflict("b", HOME, OTHER);

@@ -3,7 +3,7 @@ import { examine } from "../../../lib/doctor/diagnose.ts";
 import { Traffic } from "../../../lib/report/traffic.ts";
 import { factsOf } from "../doctor/fake_network.ts";
 
-Deno.test("Traffic adds up a storm over the end of a minute, and stays small with many senders", () => {
+Deno.test("Traffic counts a storm across a minute boundary, and reports only the top three senders", () => {
   let nowMs = 59_000;
   const traffic = new Traffic({ nowMs: () => nowMs }, "queries");
   const storm = () => traffic.storm(String);
