@@ -65,7 +65,7 @@ Deno.test("RpcSession refuses commands that the role does not allow, and goes on
   ok(!talk.backend.lines.join().includes("secret"));
 });
 
-Deno.test("RpcSession: only the role admin sees the commands of event handlers", async () => {
+Deno.test("RpcSession: only the admin role sees the commands of event handlers", async () => {
   const handlersFor = async (token: string) => {
     const talk = await authenticated(token);
     talk.backend.statistics = { event_handlers: { "user:deploy": "deploy.sh --token=SECRET" } };
@@ -92,7 +92,7 @@ Deno.test("RpcSession: only a client that may respond makes a query wait for its
   deepEqual(await claimsFor("d-secret"), [1, 0]);
 });
 
-Deno.test("RpcSession: the role write allows events, and no administration", async () => {
+Deno.test("RpcSession: the write role allows events, but not administrative commands", async () => {
   const talk = await authenticated("d-secret");
   const errors = values(await talk.say(EVENT, LEAVE)).map((reply) => (reply as { Error: string }).Error);
   equal(errors[0], "");
@@ -116,7 +116,7 @@ Deno.test("RpcSession logs administrative commands with the token's name", async
   ]);
 });
 
-Deno.test("RpcSession: refusals have a bounded rate, and do not displace administrative commands", async () => {
+Deno.test("RpcSession: log lines about refusals are rate-limited, and do not suppress those about administrative commands", async () => {
   const backend = new FakeBackend();
   const context = new RpcContext(backend, new FakeClock(), new AccessTokens([GRAFANA, ALICE]));
   const hostile = await Conversation.begun("", backend, context);

@@ -94,7 +94,7 @@ Deno.test("FrameDecoder.next() accepts a value of exactly the limit", () => {
   throws(() => framesOf(cut(text, [10]), 999), WireError);
 });
 
-Deno.test("FrameDecoder.next() refuses a byte that begins no value", () => {
+Deno.test("FrameDecoder.next() refuses a byte that cannot start a value", () => {
   throws(() => framesOf([Uint8Array.of(0x92, 1, 0xc1)]), WireError);
 });
 

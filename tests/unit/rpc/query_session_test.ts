@@ -58,7 +58,7 @@ Deno.test("RpcSession: event passes its arguments to the agent, and reports erro
   await talk.hangUp();
 });
 
-Deno.test("RpcSession: the reply to event follows the first send, and other commands wait for it", async () => {
+Deno.test("RpcSession: the event command replies only once the event is sent, and other kinds of commands wait for that reply", async () => {
   const talk = await Conversation.begun();
   const sends: (() => void)[] = [];
   talk.backend.userEvent = (_name, _payload, _coalesce, onSent) => void sends.push(onSent);
