@@ -27,7 +27,7 @@ async function briefScript(parts = {}, onDemand?: RegExp): Promise<string> {
 const test = (name: string, fn: () => Promise<void>) =>
   Deno.test({ name, fn, sanitizeOps: false, sanitizeResources: false });
 
-test("a script has all that its entry can load, and nothing of another entry", async () => {
+test("a bundled script contains everything that its entry point can load, and nothing from other entry points", async () => {
   const text = await briefScript();
   deepEqual(["the command", "the schema", "the agent"].map((each) => text.includes(each)), [
     true,
@@ -36,7 +36,7 @@ test("a script has all that its entry can load, and nothing of another entry", a
   ]);
 });
 
-test("a script can leave out parts that are loaded on demand, and then says so if one is needed", async () => {
+test("a bundled script can omit lazily loaded modules, and fails with a clear error if it needs one", async () => {
   const text = await briefScript({}, /members/);
   deepEqual(text.includes("the schema"), false);
   const scope = {};

@@ -57,7 +57,7 @@ Deno.test("commitOf() names the commit of an archive", () =>
     equal(await commitOf(`${directory}/unpacked`), commit);
   }));
 
-Deno.test("a clone with the settings of Windows has the line ends of Unix", () =>
+Deno.test("a clone made with Git's Windows settings still has Unix line endings", () =>
   inRepository(async (directory) => {
     await shell(directory, "git clone -q -c core.autocrlf=true . clone");
     for (const file of FILES) {

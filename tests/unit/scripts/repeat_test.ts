@@ -12,7 +12,7 @@ Deno.test("with steps", async (t) => { await t.step("a step", () => { throw new 
 const filters = (commands: readonly string[]) => commands.map((command) => command.split(" --filter ")[1]);
 const EXPECTED = [`'it'\\''s => $wrong' a_test.ts`, "'with steps' a_test.ts"];
 
-Deno.test("each failed test gets one command, in a parallel run and in the run of one file", async () => {
+Deno.test("each failed test gets one command to rerun it, whether the files ran in parallel or alone", async () => {
   const directory = await Deno.makeTempDir();
   try {
     await Deno.writeTextFile(`${directory}/a_test.ts`, TESTS);

@@ -58,7 +58,7 @@ const EXAMPLES: readonly (readonly [source: string, ...Rule[]])[] = [
   ['// sleep(1)\nstart("-event-handler=sleep 60"); for (let i = 0; i < 3; i++) await send(i);'],
 ];
 
-Deno.test("each rule finds its kind of code, and no other", () => {
+Deno.test("each speed rule flags only the code that it is meant to catch", () => {
   for (const [source, ...rules] of EXAMPLES) {
     deepEqual(violationsIn("a_test.ts", source).map(({ rule }) => rule), rules, source);
   }
