@@ -4,7 +4,7 @@ import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { suiteFiles, suiteOf, SUITES, usesSizes } from "../lab/suites.ts";
 
-Deno.test("suites: each has a file that imports it", () => {
+Deno.test("suites: every suite has an entry point in tests/suites", () => {
   const names = Object.keys(SUITES);
   const files = Array.from(Deno.readDirSync(`${ROOT}/tests/suites`), ({ name }) => name).sort();
   deepEqual(files, names.map((name) => `${name}.ts`));
@@ -22,7 +22,7 @@ Deno.test("suites: a file belongs to the suite with the longest folder that cont
   equal(suiteOf("e2e/a_test.ts"), undefined);
 });
 
-Deno.test("suites: they have all quick test files of their folders, and only these have two sizes", () => {
+Deno.test("suites: every quick test file in a suite's folders is included, and no other file uses the size helpers", () => {
   const sources = [...quickSources()].map(([path, source]) => ({
     file: path.slice("tests/".length),
     source,
