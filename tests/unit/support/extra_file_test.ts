@@ -15,7 +15,7 @@ function diskWith(...lines) {
 const open = (disk, lines = []) =>
   new ExtraFile(disk.open(), new SimClock(), { log: (_, text) => lines.push(text) });
 
-Deno.test("A stored value can lack fields and have unknown ones, but none of a wrong type", () => {
+Deno.test("A stored value is accepted with missing or unknown fields, but not with a field of the wrong type", () => {
   const extras = open(
     diskWith('{"key":"a","value":{"name":"x","later":1}}', '{"key":"b","value":{"sizes":["1"]}}'),
   );

@@ -95,7 +95,7 @@ function matchAll(matcher: Re2Matcher, expression: string, texts: string[]) {
   );
 }
 
-Deno.test("Re2Matcher: a stall of the process counts neither against an expression nor against the next", async () => {
+Deno.test("Re2Matcher: time during which the process is paused does not count toward an expression's time limit", async () => {
   let nowMs = 0;
   const matcher = new Re2Matcher({ nowMs: () => nowMs += 5_000, cpuMs: () => 0 });
   for (let round = 0; round < 3; round++) {
@@ -103,7 +103,7 @@ Deno.test("Re2Matcher: a stall of the process counts neither against an expressi
   }
 });
 
-Deno.test("Re2Matcher stops an expression that computes for long, and compares equal texts once", async () => {
+Deno.test("Re2Matcher aborts an expression that takes too long, and evaluates identical texts only once", async () => {
   let nowMs = 0;
   const slow = () => new Re2Matcher({ nowMs: () => nowMs += 10, cpuMs: () => nowMs });
   const names = Array.from({ length: 100 }, (_, index) => `zone${index}`);
