@@ -40,7 +40,7 @@ const QUIET: Readonly<Record<string, Case>> = {
   failed: (member) => rejects(member.emit("x", "y".repeat(1000))),
 };
 
-Deno.test("a test network names the call that waits while no time passes, and no other call", async () => {
+Deno.test("a test network prints a hint only for calls that hang because virtual time is not advancing", async () => {
   const start = async ([name, test]: [string, Case]) => {
     const network = new TestNetwork();
     const [member] = await network.start(name, "other");
@@ -67,7 +67,7 @@ Deno.test("a test network names the call that waits while no time passes, and no
   deepEqual(lines.sort(), expected.sort());
 });
 
-Deno.test("a watched member has the same properties and results", async () => {
+Deno.test("watching a member for hanging calls does not change its properties or results", async () => {
   const [member] = await new TestNetwork().start("a");
   equal(Object.keys(member).includes("leave"), false);
   equal(member.members() instanceof Promise, true);

@@ -49,7 +49,7 @@ Deno.test("a crash is noticed, and the files outlive the process", async () => {
   assert.ok(world.clock.runUntil(() => first.member("b")?.status === MemberStatus.alive, 10_000));
 });
 
-Deno.test("a machine has no way out of the simulation", async () => {
+Deno.test("a simulated machine cannot resolve real names or connect to real sockets", async () => {
   const platform = twoMachines().a.boot();
   const refusals = [
     platform.resolveHost("example.com"),

@@ -28,7 +28,7 @@ async function statusOf(name: string, observer: Cluster): Promise<string | undef
   return (await observer.members()).find((member) => member.name === name)?.status;
 }
 
-Deno.test("a cache is cleared in each reachable instance, and elsewhere after the partition", async () => {
+Deno.test("a message clears the caches of reachable members first, and the others once the partition heals", async () => {
   const network = new TestNetwork();
   const caches = (await network.start("a", "b", "c")).map((member) => new Cache(member));
   for (const cache of caches) cache.entries.set("user:42", "Ada").set("user:43", "Bob");
@@ -71,7 +71,7 @@ Deno.test("a crash is reported, and the restarted member comes back with its opt
   assert.deepEqual(seen, ["end", "member-failed b", "member-join b"]);
 });
 
-Deno.test("members that start during a cut find only their group", async () => {
+Deno.test("a member that starts during a partition sees only its own side until the partition heals", async () => {
   const network = new TestNetwork();
   const [a] = await network.start("a", "b");
   network.cut(["a"]);
@@ -83,7 +83,7 @@ Deno.test("members that start during a cut find only their group", async () => {
   await network.until(async () => await statusOf("c", a) === "alive");
 });
 
-Deno.test("timers of a program pass with virtual time if the test fakes them", async () => {
+Deno.test("a program's timers can run in step with virtual time if the test mocks them", async () => {
   const network = new TestNetwork();
   const [a, b] = await network.start("a", "b");
   const heard: string[] = [];
@@ -148,7 +148,7 @@ Deno.test("code that loads packages at its first use takes no virtual time for t
   assert.equal(answer.value?.from, "b");
 });
 
-Deno.test("errors name the wrong member or the condition", async () => {
+Deno.test("misusing a test network fails with an error that says what is wrong", async () => {
   const network = new TestNetwork();
   await network.start("a", "b");
   assert.throws(() => network.crash("x"), /^Error: There is no member x: start it first$/);

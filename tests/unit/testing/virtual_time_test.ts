@@ -59,7 +59,7 @@ Deno.test("until() passes errors on, and has a limit", async () => {
   assert.equal(clock.nowMs(), 205);
 });
 
-Deno.test("a time that is no number of milliseconds is an error", async () => {
+Deno.test("a time that is not a number of milliseconds is an error", async () => {
   const { clock, time } = newTime();
   for (const wrong of [-1, NaN, Infinity]) {
     await assert.rejects(time.run(wrong), /^RangeError: A time must be a number of milliseconds, not /);
