@@ -24,7 +24,7 @@ async function begin(size: number, pieces = 40, change = {}) {
   return { swarm, hosts: swarm.hosts, files, origin, set: origin.set, receive };
 }
 
-Deno.test("files: a host gets exact copies, and a handler's changes do not reach the kept files", async () => {
+Deno.test("files: a host gets exact copies, and a handler's changes do not affect the stored files", async () => {
   const { hosts: [, host], receive, set } = await begin(2);
   const claim = await receive(host);
   const received = host.sets.counters.receivedBytes;
@@ -35,7 +35,7 @@ Deno.test("files: a host gets exact copies, and a handler's changes do not reach
   ok(host.sets.hasWhole(set));
 });
 
-Deno.test("files: equal files have one digest, whatever their order and the cuts of the upload, but new ids", async () => {
+Deno.test("files: uploading the same files in another order and chunk size gives the same digest, but a new ID", async () => {
   const { swarm, hosts: [first], files, set } = await begin(1);
   const upload = first.sets.upload();
   for (const [name, bytes] of Object.entries(files).reverse()) {
@@ -62,7 +62,7 @@ Deno.test("files: a transfer resumes after a restart, and a new version fetches 
   equal(first.sentPieces - sent, 1);
 });
 
-Deno.test("files: what is neither kept nor claimed is deleted, also a cut transfer and a cut upload", async () => {
+Deno.test("files: pieces that are neither kept nor claimed are deleted, including those of interrupted transfers and uploads", async () => {
   const { swarm, hosts: [first, host], origin, set } = await begin(2);
   const claim = host.sets.claim(set);
   const copy = rejects(claim.copy(), /no longer needed/);
@@ -81,7 +81,7 @@ Deno.test("files: what is neither kept nor claimed is deleted, also a cut transf
   deepEqual(first.disk.pieces, []);
 });
 
-Deno.test("files: a disk that cannot be read at the start loses no kept piece", async () => {
+Deno.test("files: no stored piece is lost if the disk cannot be read at startup", async () => {
   const { swarm, hosts: [first, host], set, receive } = await begin(2);
   first.disk.readFault = "too many open files";
   await swarm.start(first, [set]);
@@ -89,7 +89,7 @@ Deno.test("files: a disk that cannot be read at the start loses no kept piece", 
   await receive(host);
 });
 
-Deno.test("files: a wrong piece is not kept, and comes from another member", async () => {
+Deno.test("files: a corrupt piece is rejected, and fetched from another member", async () => {
   const { swarm, hosts: [first, liar, host], receive } = await begin(3);
   await receive(liar);
   liar.alter = (reply) => reply.map((byte, at) => at === 100 ? byte ^ 1 : byte);
@@ -100,7 +100,7 @@ Deno.test("files: a wrong piece is not kept, and comes from another member", asy
   match(host.log[0], /A piece of file set \w{8} from h1 is damaged/);
 });
 
-Deno.test("files: a damaged kept copy is noticed by its own copy, or by a request, and is fetched again", async () => {
+Deno.test("files: damaged stored pieces are detected when they are copied or requested, and are fetched again", async () => {
   const { swarm, hosts: [first, second, host], receive, set } = await begin(3);
   const claim = await receive(second);
   for (const name of second.disk.pieces.slice(1, 9)) second.disk.damage(swarm.random, name);
@@ -118,7 +118,7 @@ Deno.test("files: a damaged kept copy is noticed by its own copy, or by a reques
   equal(first.sets.counters.damagedPieces, 0);
 });
 
-Deno.test("files: a bit that flips anywhere on the disk between the transfer and the run reaches no handler", async () => {
+Deno.test("files: a handler gets intact files even if bits flip on disk between the transfer and the run", async () => {
   const { swarm, hosts: [, host], receive, set } = await begin(2);
   const claim = host.sets.claim(set);
   for (const isHit of [(path) => path.includes("/"), (path) => !path.includes("/")]) {
@@ -129,7 +129,7 @@ Deno.test("files: a bit that flips anywhere on the disk between the transfer and
   }
 });
 
-Deno.test("files: a set that a handler has got survives a power failure, whether it was uploaded or fetched", async () => {
+Deno.test("files: a file set that was given to a handler survives a power failure, whether it was uploaded or fetched", async () => {
   const { swarm, hosts, receive, set } = await begin(2);
   for (const host of hosts.toReversed()) await receive(host);
   swarm.holders = [];
@@ -140,7 +140,7 @@ Deno.test("files: a set that a handler has got survives a power failure, whether
   }
 });
 
-Deno.test("files: the pieces of an earlier process are synced too, and a failed sync costs only its piece", async () => {
+Deno.test("files: pieces written before a restart are synced too, and a failed sync puts only that piece at risk", async () => {
   const { swarm, hosts: [first], receive, set } = await begin(1);
   await swarm.start(first, [set]);
   first.disk.syncFaults = first.disk.pieces.slice(0, 8);
@@ -156,13 +156,13 @@ Deno.test("files: the pieces of an earlier process are synced too, and a failed 
   );
 });
 
-Deno.test("files: an upload mends the damaged pieces that it has in common with a kept set", async () => {
+Deno.test("files: an upload repairs the damaged pieces that it shares with a stored file set", async () => {
   const { swarm, hosts: [first], files, receive } = await begin(1);
   for (const name of first.disk.pieces) first.disk.damage(swarm.random, name);
   await receive(first, await swarm.upload(first, files));
 });
 
-Deno.test("files: without a holder a host keeps trying, and frozen holders do not stop it", async () => {
+Deno.test("files: a host keeps trying while no member has the files, and gets them even if some holders are frozen", async () => {
   const { swarm, hosts: [first, a, b, host], receive, set } = await begin(4);
   await receive(a);
   await receive(b);
@@ -182,7 +182,7 @@ Deno.test("files: without a holder a host keeps trying, and frozen holders do no
   await receive(host, claim);
 });
 
-Deno.test("files: a host without room says how much it needs before it fetches, and also if the disk fills later", async () => {
+Deno.test("files: a host that lacks disk space says how much it needs, either before the download or when the disk fills up", async () => {
   const { swarm, hosts: [, host], set } = await begin(2, 4_000);
   host.disk.capacityBytes = RESERVE_BYTES + 1_500_000;
   const claim = host.sets.claim(set);
@@ -199,7 +199,7 @@ Deno.test("files: a host without room says how much it needs before it fetches, 
   match(claim.progress.failure, /the files need/);
 });
 
-Deno.test("files: only a member with a key of the cluster and its label gets pieces", async () => {
+Deno.test("files: pieces are served only to members with the cluster's key and label", async () => {
   const [old, key, other] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte));
   const { swarm, hosts: [first, host], set, receive, files } = await begin(2, 4, {
     keyring: new Keyring([old, key]),
@@ -221,7 +221,7 @@ Deno.test("files: only a member with a key of the cluster and its label gets pie
   await receive(host);
 });
 
-Deno.test("files: names are never paths, and limits refuse before any content", async () => {
+Deno.test("files: unsafe file names and file sets over the limits are rejected before anything is stored", async () => {
   for (const name of ["", ".", "..", "../x", "/x", "a\\b", "c:x", "-rf", "a\n", "a".repeat(129)]) {
     match(faultOfFiles([{ name, bytes: 1 }], 1), /is not a valid file name/);
     throws(() => decodeFileList(encodeFileList({ pieceBytes: 1, files: [{ name, bytes: 0, pieces: [] }] })));
@@ -243,7 +243,7 @@ Deno.test("files: names are never paths, and limits refuse before any content", 
   deepEqual(host.disk.pieces, []);
 });
 
-Deno.test("files: sizes have two or three digits", () => {
+Deno.test("files: sizes are rounded to at most three digits", () => {
   deepEqual(
     [0, 999, 1_000, 9_949, 9_950, 999_499, 999_500, 38e6, 2 ** 31].map(sizeText),
     "0 B, 999 B, 1.0 kB, 9.9 kB, 10 kB, 999 kB, 1.0 MB, 38 MB, 2.1 GB".split(", "),

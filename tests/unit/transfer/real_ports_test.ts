@@ -77,7 +77,7 @@ Deno.test("files: a set travels between two real hosts, and only their user can 
   }
 });
 
-Deno.test("files: the real cipher agrees with that of gossip, and an error of the disk has no hash", async () => {
+Deno.test("files: the real cipher is compatible with the gossip cipher, and disk errors do not reveal a piece's hash", async () => {
   for (
     const [keyBytes, textBytes] of [[16, 0], [32, 1_000], [24, 1_000], [16, PIECE_BYTES], [32, PIECE_BYTES]]
   ) {
@@ -101,7 +101,7 @@ Deno.test("files: the real cipher agrees with that of gossip, and an error of th
   await Deno.remove(directory, { recursive: true });
 });
 
-Deno.test("files: an input notices that its file was written, but not that another one has taken its name", async () => {
+Deno.test("files: an open input file counts as changed if it is written to, but not if another file is renamed over it", async () => {
   const directory = await Deno.makeTempDir();
   const path = `${directory}/app`;
   const hasChangedBy = async (change) => {

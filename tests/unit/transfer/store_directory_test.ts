@@ -86,13 +86,13 @@ function isolated(script: string): string {
   return `unshare --mount sh -es <<'END'\n${script}\nEND`;
 }
 
-test("a link to a directory of its own works, and is cleaned", async ({ sh, open, log }) => {
+test("a symbolic link to a dedicated directory is accepted, and old entries there are deleted", async ({ sh, open, log }) => {
   await sh(`cd data; mkdir lost+found; ${OWN_ENTRIES}`);
   await deploy(await open());
   deepEqual([await sh("ls -A data"), log], ["lost+found", []]);
 });
 
-test("a directory with a foreign entry works, but loses nothing", async ({ sh, open, log }) => {
+test("a directory with entries that the agent did not create is used, but nothing in it is deleted", async ({ sh, open, log }) => {
   const other = "b".repeat(64);
   const foreign = [
     "echo data > .hidden",
@@ -115,14 +115,14 @@ test("a directory with a foreign entry works, but loses nothing", async ({ sh, o
   }
 });
 
-test("a file that appears later stays", async ({ sh, open }) => {
+test("a file that someone adds after the store was opened is not deleted", async ({ sh, open }) => {
   const sets = await open();
   await sh(`touch data/${HASH}`);
   await deploy(sets);
   equal(await sh("ls -A data"), HASH);
 });
 
-test("the link and the directory of another user are refused", async ({ sh, open }) => {
+test("a symbolic link or directory that belongs to another user is refused", async ({ sh, open }) => {
   await sh(`cd data; ${OWN_ENTRIES}; chown -h nobody ../files`);
   const before = await sh("find data");
   await rejects(open(), /the symbolic link .*\/files belongs to another user/);
@@ -131,7 +131,7 @@ test("the link and the directory of another user are refused", async ({ sh, open
   equal(await sh("find data"), before);
 }, IS_ROOT);
 
-test("a directory that was opened to its group is restricted again", async ({ sh, open }) => {
+test("a group-writable directory is made private again, or refused if it looks shared", async ({ sh, open }) => {
   await sh("chmod 2770 data");
   await deploy(await open());
   equal(await sh("stat -c %a data"), "700");
@@ -142,14 +142,14 @@ test("a directory that was opened to its group is restricted again", async ({ sh
   }
 });
 
-test("a copy with read-only directories is deleted, but nothing behind its links", async ({ sh }) => {
+test("removing a copy deletes read-only directories, but does not follow symbolic links", async ({ sh }) => {
   await sh(`mkdir -p data/copy/a/b/c outside; touch data/copy/a/b/c/file outside/file; chmod 555 outside
     ln -s ../../../outside data/copy/a/link; chmod 0 data/copy/a/b/c; chmod 555 data/copy/a/b data/copy/a data/copy`);
   equal(await sh(removal()), "");
   equal(await sh("ls -A data; stat -c %a outside; ls outside; chmod 755 outside"), "555\nfile");
 });
 
-test("a removal enters no mount point, and deletes all else", async ({ sh }) => {
+test("removing a copy skips mount points, and deletes everything else", async ({ sh }) => {
   const mounts = {
     "copy/a b/inner": "mount --bind outside",
     "copy/tmp": "mount -t tmpfs tmpfs",
@@ -166,7 +166,7 @@ test("a removal enters no mount point, and deletes all else", async ({ sh }) => 
   }
 }, CAN_MOUNT);
 
-test("a directory of another user in a copy stays, and all else goes", async ({ sh }) => {
+test("removing a copy leaves another user's directory, and deletes everything else", async ({ sh }) => {
   await sh(`mkdir -p data/copy/other; cd data/copy; touch other/file; chown -R nobody other
     for name in .env a z; do mkdir "$name.d"; touch "$name.d/$(printf '\\344')"; done; touch .env`);
   match(
@@ -195,7 +195,7 @@ test("two agents that share a directory warn, and delete nothing until one has m
   equal(await sh("ls -A data"), "");
 });
 
-test("an agent whose path has changed is not taken for a second one", async ({ sh, open, log }) => {
+test("an agent whose path has changed is not mistaken for a second agent", async ({ sh, open, log }) => {
   const set = await keep(await open(), 1);
   await sh("ln -s . same");
   ok((await open("same/files", [set])).hasWhole(set));

@@ -47,7 +47,7 @@ Deno.test("transfer: a slow target gets each piece once", async () => {
   ok(slow.sets.counters.receivedBytes < 19 * PIECE, `${slow.sets.counters.receivedBytes / PIECE} pieces`);
 });
 
-Deno.test("transfer: a host leaves a slow holder for a fast one", async () => {
+Deno.test("transfer: a host switches from a slow holder to a fast one", async () => {
   const { swarm, leader, targets: [fast, host], fetchAll } = await begin(3, 100);
   await fetchAll([fast]);
   const sent = leader.sentPieces;
@@ -56,7 +56,7 @@ Deno.test("transfer: a host leaves a slow holder for a fast one", async () => {
   ok(leader.sentPieces - sent < 8, `${leader.sentPieces - sent} pieces, ${swarm.clock.nowMs()} ms`);
 });
 
-Deno.test("transfer: a holder that accepts no connection is named, also at a second attempt within 30 s", async () => {
+Deno.test("transfer: the error names a holder that accepts no connections, even on a second attempt within 30 s", async () => {
   const { swarm, leader, targets: [host], set } = await begin(2, 4);
   leader.drops = () => true;
   const claim = host.sets.claim(set);
@@ -67,7 +67,7 @@ Deno.test("transfer: a holder that accepts no connection is named, also at a sec
   await swarm.time.until(claim.copy(), MINUTE);
 });
 
-Deno.test("transfer: a download outlasts an outage of a holder that has answered, and knows its error", async () => {
+Deno.test("transfer: a download records the error and resumes if its holder becomes unreachable for a minute", async () => {
   const { swarm, leader, targets: [host], set } = await begin(2, 40);
   const claim = host.sets.claim(set);
   await swarm.time.until(() => claim.progress.presentBytes > 0, MINUTE);
