@@ -6,7 +6,7 @@ import { CORPUS } from "./corpus.ts";
 
 const SEEDS = 200;
 
-Deno.test("campaign: 200 fixed seeds pass, and together they show an effect of every fault", () => {
+Deno.test("campaign: 200 fixed seeds pass, and every kind of fault takes effect in some of them", () => {
   const counts = new Map<string, number>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const report = runSeed(seed, {}, CORPUS);
@@ -35,7 +35,7 @@ Deno.test("campaign: 200 fixed seeds pass, and together they show an effect of e
   }
 });
 
-Deno.test("campaign: no running member is reported while only TCP passes, and members restart", () => {
+Deno.test("campaign: no running member is reported as failed when UDP is blocked and members restart", () => {
   // With most other faults, a report can be right, and is not judged.
   const without = FAULTS.filter((fault) => !["tcp-only", "restart", "crash", "middlebox"].includes(fault));
   const seeds = Array.from({ length: SEEDS }, (_, index) => index + 1)

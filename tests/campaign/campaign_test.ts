@@ -59,7 +59,7 @@ class UnsendableSample extends Uint8Array {
   }
 }
 
-Deno.test("campaign: a failure is made smaller, and the reported options repeat it", () => {
+Deno.test("campaign: a failing run is shrunk, and the reported options reproduce the failure", () => {
   const corpus = [new UnsendableSample(1)];
   const seed = Array.from({ length: 100 }, (_, i) => i + 1)
     .find((seed) => planOf(seed).faults.includes("hostile-packets") && planOf(seed).faults.length > 5)!;
@@ -94,7 +94,7 @@ Deno.test("campaign: overrides are applied exactly, and values out of range are 
   }
 });
 
-Deno.test("campaign: members restart when all have left by the end of the faults", () => {
+Deno.test("campaign: a run passes even if all members have left by the time the faults end", () => {
   const without = FAULTS.filter((fault) => fault !== "leave" && fault !== "freeze");
   for (const seed of [1, 671, 781, 906, 1140]) {
     const { failure } = runTask({ seed, overrides: { size: 2, chaosMs: 20_000, without } });

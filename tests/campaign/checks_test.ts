@@ -132,7 +132,7 @@ Deno.test("FalsePositiveChecker accepts a late report of a move only if the obse
   }
 });
 
-Deno.test("CampaignWorld accepts that a pruned member is not listed, until it is listed again", () => {
+Deno.test("CampaignWorld allows a pruned member to be missing from a member list until it rejoins", () => {
   const { world, agreement, nodes: [a, b] } = agreedWorld();
   world.pruned.add(b.name);
   world.cluster.serfChecker!.expectDeparture(b.name);
@@ -168,7 +168,7 @@ Deno.test("CampaignWorld finds an event that a member delivers again after a res
   throws(() => world.cluster.runFor(60_000), /n1 delivered old of Lamport time 1 again/);
 });
 
-Deno.test("Workload.missing() names the members that lack an event that they accept", () => {
+Deno.test("Workload.missing() lists the members that lack an event, except those that ignore it as old", () => {
   const { world, nodes: [a, b, c] } = agreedWorld();
   const workload = new Workload(world);
   workload.send(a);

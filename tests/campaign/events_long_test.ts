@@ -13,7 +13,7 @@ for (const { name, breach, play } of CASES) {
   });
 }
 
-Deno.test("events: 1000 random runs keep the promise", () => {
+Deno.test("events: 1000 random runs violate no delivery guarantee", () => {
   for (let seed = 21; seed <= 1_020; seed++) {
     deepEqual(runEvents(seed).breaches, [], `deno run -A scripts/campaign/events.ts --seed ${seed}`);
   }

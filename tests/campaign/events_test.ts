@@ -16,7 +16,7 @@ for (const { name, play } of CASES) {
 }
 
 for (const { name, older = 0, missed = 0, play } of EDGES) {
-  Deno.test(`events: nothing runs twice or is lost in silence when ${name}`, () => {
+  Deno.test(`events: nothing runs twice or is silently lost when ${name}`, () => {
     const world = new EventWorld({ seed: 1, size: 5, older });
     const { nodes } = world.cluster;
     deploy(world, nodes[0]!, 2);
@@ -25,7 +25,7 @@ for (const { name, older = 0, missed = 0, play } of EDGES) {
   });
 }
 
-Deno.test("events: random runs keep the promise", () => {
+Deno.test("events: random runs violate no delivery guarantee", () => {
   for (const seed of seeds(8, 20)) {
     const { breaches, deliveries } = runEvents(seed);
     deepEqual(breaches, [], `deno run -A scripts/campaign/events.ts --seed ${seed}`);

@@ -4,7 +4,7 @@ import { runReboots, SITE_KINDS } from "../lab/reboots/run.ts";
 import { seeds } from "../support/size.ts";
 
 for (const [name, kind] of Object.entries(SITE_KINDS)) {
-  Deno.test(`reboots: random outages end in one cluster (${name})`, async () => {
+  Deno.test(`reboots: the hosts form one cluster again after random outages (${name})`, async () => {
     for (const seed of name === "init" ? seeds(6, 200) : seeds(2, 30)) {
       const command = `deno run -A scripts/campaign/reboots.ts --kind ${name} --seed ${seed}`;
       deepEqual((await runReboots(seed, kind)).breaches, [], command);

@@ -23,7 +23,7 @@ function verdict(findings: readonly Finding[], ...truths: readonly Truth[]) {
   return [named.join(), missed.join(), falseFindings.length, accusations.length];
 }
 
-Deno.test("judge: a fault is named by the right code at the right member only", () => {
+Deno.test("judge: a fault counts as found only if the finding has the right code and the right member", () => {
   deepEqual(verdict([finding("process-ended", ["n1"])], CRASH), ["crashed", "", 0, 0]);
   deepEqual(verdict([finding("process-ended", ["n2"])], CRASH), ["", "crashed", 1, 1]);
   deepEqual(verdict([finding("process-ended", ["n1", "n2"])], CRASH), ["crashed", "", 1, 1]);
@@ -31,16 +31,16 @@ Deno.test("judge: a fault is named by the right code at the right member only", 
   deepEqual(verdict([], CRASH), ["", "crashed", 0, 0]);
 });
 
-Deno.test("judge: a finding can be true without naming the fault", () => {
+Deno.test("judge: a true finding that omits the cause is not false, but the fault counts as missed", () => {
   deepEqual(verdict([finding("member-failed", ["n1"], "n1 has failed.")], CRASH), ["", "crashed", 0, 0]);
 });
 
-Deno.test("judge: a finding about a link names both ends", () => {
+Deno.test("judge: a finding about a link counts only if it names both ends correctly", () => {
   deepEqual(verdict([finding("link-blocked", ["n1"], "from n1 to n12")], LINK), ["cut-link", "", 0, 0]);
   deepEqual(verdict([finding("link-blocked", ["n1"], "from n1 to n2")], LINK), ["", "cut-link", 1, 0]);
 });
 
-Deno.test("judge: a fault with nothing to report is neither named nor missed, and its member is innocent", () => {
+Deno.test("judge: a harmless fault counts as neither found nor missed, and a finding about its member is false", () => {
   const nothing: Truth = { ...CRASH, expected: { what: "", right: [], about: "host" } };
   deepEqual(verdict([], nothing), ["", "", 0, 0]);
   deepEqual(verdict([finding("process-ended", ["n1"])], nothing), ["", "", 1, 1]);

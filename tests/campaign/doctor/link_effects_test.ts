@@ -2,7 +2,7 @@ import { deepEqual } from "../../support/assert.ts";
 import { LinkEffects } from "../../lab/doctor/link_effects.ts";
 import { Faults } from "../../../lib/sim/faults.ts";
 
-Deno.test("LinkEffects adds up the effects of several faults, also on the links of later hosts", () => {
+Deno.test("LinkEffects combines the effects of several faults, and applies them to hosts that are added later", () => {
   const faults = new Faults();
   const links = new LinkEffects(faults);
   const read = (from: string, to: string) => {

@@ -31,7 +31,7 @@ for (const name of sized(SOME_FAULTS, NAMED_FAULTS) as FaultName[]) {
 
 // With this seed, the fault is on a host in the asked agent's `retry_join`, which is listed as failed at the diagnosis.
 for (const name of sized(["wrong-address"], ["wrong-address", "taken-address"])) {
-  Deno.test(`doctor: a seed host with the fault ${name} is not a separate cluster`, async () => {
+  Deno.test(`doctor: a seed host with the fault ${name} is not mistaken for a separate cluster`, async () => {
     const { missed, falseFindings, truths } = await runDoctor({ seed: 3, among: [name], count: 1 });
     deepEqual([truths[0].members, missed, falseFindings], [["n1"], [], []]);
   });
@@ -87,7 +87,7 @@ Deno.test("doctor: only a host whose handler has not run for an event counts as 
   deepEqual(missedEvents(world).members, ["n2"]);
 });
 
-Deno.test("doctor: it answers within its time limit on the slowest networks, too", async () => {
+Deno.test("doctor: it finishes in time and reports a slow network, even with delays of 500 to 600 ms", async () => {
   for (const delayMs of [500, 550, 600]) {
     const world = new DoctorWorld({ seed: 3, size: 6, isEncrypted: false });
     await world.form();

@@ -13,7 +13,7 @@ const NAMES = [
 ] as IncidentName[];
 
 for (const name of NAMES) {
-  Deno.test(`history: it tells the incident ${name} in at most three lines, and nothing false`, async () => {
+  Deno.test(`history: it describes the incident ${name} in at most three lines, with no false statement`, async () => {
     const { told, falseClaims, claims } = await runHistory({ seed: 1, among: [name], count: 1 });
     const story = claims.map(({ text }) => text).join("\n");
     deepEqual([told.length, falseClaims], [1, []], story);
@@ -21,7 +21,7 @@ for (const name of NAMES) {
   });
 }
 
-Deno.test("history: its judge calls a sentence false if the cause, the member, the time or a side is wrong", () => {
+Deno.test("history: the judge rejects a sentence with the wrong cause, member, time or side of a partition", () => {
   const truths: Truth[] = [
     { name: "healed-partition", members: ["n1", "n2", "n3"], atMs: 10_000, right: ["split"], alsoTrue: [] },
   ];
@@ -45,7 +45,7 @@ Deno.test("history: its judge calls a sentence false if the cause, the member, t
   deepEqual(verdict(split("n4, n5 and n6", "n1, n2 and n3"), 0), "false");
 });
 
-Deno.test("history: its judge calls a count false if it is too high, and the incident missed if it is too low", () => {
+Deno.test("history: the judge treats too high a count as false, and too low a count as a missed incident", () => {
   const truths: Truth[] = [
     { name: "killed-often", members: ["n1"], atMs: 0, times: 4, right: ["crashed"], alsoTrue: ["failed"] },
   ];

@@ -66,7 +66,7 @@ Deno.test("truth: the checker finds a running member that is listed as leaving, 
   deepEqual(faultsOf(history, 90_000), ["52340 entry-missing", "60700 entry-missing", "87087 event-other"]);
 });
 
-Deno.test("truth: the checker finds the old address of a member that returned with a new one", () => {
+Deno.test("truth: the checker finds a member that stays listed as failed after it returned at a new address", () => {
   const history: Line[] = [
     [0, "is", "running", "10.0.0.9"],
     [10, "reported by", "member-join", "10.0.0.9"],
@@ -78,7 +78,7 @@ Deno.test("truth: the checker finds the old address of a member that returned wi
   deepEqual(faultsOf(history, 60_000), ["31002 entry-failed"]);
 });
 
-Deno.test("truth: the checker finds a member that is listed as left after the cure of its advertised address", () => {
+Deno.test("truth: the checker finds a member that stays listed as left after its advertised address was fixed", () => {
   const history: Line[] = [
     [20_000, "is", "hidden", "10.0.7.209"],
     [20_002, "reported by", "member-join", "10.0.7.209"],

@@ -26,7 +26,7 @@ function history() {
   };
 }
 
-Deno.test("truth: a running member is reported as failed or as left", () => {
+Deno.test("truth: it is wrong to report a running member as failed or as left", () => {
   const { at, event, entry } = history();
   at(60_000);
   equal(event("alive"), undefined);
@@ -36,7 +36,7 @@ Deno.test("truth: a running member is reported as failed or as left", () => {
   equal(entry("failed"), "entry-failed");
 });
 
-Deno.test("truth: the end of a member is reported as the wrong kind", () => {
+Deno.test("truth: it is wrong to report a crash as a leave, or a leave as a failure", () => {
   const ends: readonly (readonly [Fate, Claim, Claim])[] = [["crashed", "failed", "left"], [
     "left",
     "left",
@@ -54,7 +54,7 @@ Deno.test("truth: the end of a member is reported as the wrong kind", () => {
   }
 });
 
-Deno.test("truth: a report is late, and then wrong", () => {
+Deno.test("truth: an outdated report is accepted during a grace period, and is wrong afterwards", () => {
   const { record, at, event } = history();
   at(60_000);
   record.became("m", "crashed", HOME);
@@ -84,7 +84,7 @@ Deno.test("truth: after a move, the old address can be reported as failed for so
   match(event("failed", HOME)!, /running/);
 });
 
-Deno.test("truth: behind a cut, a member can be reported as failed, but not as left", () => {
+Deno.test("truth: during a partition, a member can be reported as failed, but not as left", () => {
   const { record, at, event } = history();
   at(10_000);
   const heal = record.disturb("cut", ["m"]);
@@ -98,7 +98,7 @@ Deno.test("truth: behind a cut, a member can be reported as failed, but not as l
   match(event("failed")!, /running/);
 });
 
-Deno.test("truth: a member that announces an address that nobody has can be reported as failed", () => {
+Deno.test("truth: a member that advertises an unused address can be reported as failed", () => {
   const { record, at, event } = history();
   at(60_000);
   record.became("m", "hidden", AWAY);

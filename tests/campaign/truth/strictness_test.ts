@@ -66,7 +66,7 @@ function memberWith(tag: string) {
   return { name: "m", ip: HOME.ip, port: HOME.port, tags: new Map([[TAG, tag]]) };
 }
 
-Deno.test("truth: a join for a member that is gone is wrong after 10 s in a list, and after 13 s for a handler", () => {
+Deno.test("truth: reporting a departed member as joined is wrong after 10 s in a list, and after 13 s for a handler", () => {
   const after = (seconds: number) => new Pair().is("crashed").reports("member-failed").wait(seconds);
   after(9).reports("member-join").expect();
   after(12).reports("member-join").expect("event-other");
@@ -75,7 +75,7 @@ Deno.test("truth: a join for a member that is gone is wrong after 10 s in a list
     .expect("event-other", "call-join-left");
 });
 
-Deno.test("truth: a cut does not excuse an old join, but the observer's own pause does", () => {
+Deno.test("truth: an outdated join is accepted after the observer was paused, but not after a partition", () => {
   const joinAfter = (kind: "cut" | "pause") => {
     const pair = new Pair();
     const end = pair.record.disturb(kind, ["o"]);
@@ -87,7 +87,7 @@ Deno.test("truth: a cut does not excuse an old join, but the observer's own paus
   joinAfter("pause").expect();
 });
 
-Deno.test("truth: a pause excuses a failure, and loss does not", () => {
+Deno.test("truth: a running member may be reported as failed while it is paused, but not during packet loss", () => {
   const failureDuring = (kind: "pause" | "loss") => {
     const pair = new Pair();
     pair.record.disturb(kind, ["m"]);
@@ -97,7 +97,7 @@ Deno.test("truth: a pause excuses a failure, and loss does not", () => {
   failureDuring("loss").expect("event-failed", "call-failed");
 });
 
-Deno.test("truth: a call that is missing is found, whether the list knows better or not", () => {
+Deno.test("truth: the checker finds a missing handler call, whether or not the member list was updated", () => {
   new Pair().is("crashed").lists("member-failed").wait(20).expect("call-differs");
   new Pair().is("running", "v2").lists("member-update", "v2").wait(20).expect("call-differs");
   new Pair().is("crashed").wait(12).is("running").expect("call-missed");
@@ -105,13 +105,13 @@ Deno.test("truth: a call that is missing is found, whether the list knows better
   new Pair().is("crashed").wait(40).is("running").expect("entry-not-failed");
 });
 
-Deno.test("truth: old tags are wrong", () => {
+Deno.test("truth: the checker finds outdated tags in member lists and in handler calls", () => {
   new Pair().is("running", "v2").wait(11).expect("entry-outdated");
   new Pair().is("running", "v2").reports("member-update", "v2").wait(14).reports("member-update")
     .expect("event-other", "call-outdated");
 });
 
-Deno.test("truth: a wrong entry counts once, and a wrong event counts as an entry only if it lasts", () => {
+Deno.test("truth: a wrong list entry is counted once, and after a wrong event only if the entry stays wrong", () => {
   const leftAfter = (seconds: number) => new Pair().is("left").wait(seconds).reports("member-leave");
   leftAfter(4).expect();
   leftAfter(7).expect("entry-late");
@@ -121,7 +121,7 @@ Deno.test("truth: a wrong entry counts once, and a wrong event counts as an entr
   deepEqual(leftAfter(1).checker.judged, { calls: 2, events: 2 });
 });
 
-Deno.test("truth: totals tell reports from incidents, and have a standard error", () => {
+Deno.test("truth: totals count reports and incidents separately, and include a standard error", () => {
   const fault = (incident: string, harm: Harm = "quit") => {
     return { harm, incident, atMs: 0, observer: "o", subject: "m", text: "" };
   };

@@ -63,7 +63,7 @@ export const CASES: readonly Case[] = [{
     world.restart(node);
   },
 }, {
-  name: "the sender is killed when it has acknowledged an event",
+  name: "the sender is killed right after it acknowledges an event",
   breach: "lost",
   play(world) {
     const node = world.cluster.node(0);
@@ -77,7 +77,7 @@ export const CASES: readonly Case[] = [{
     world.cluster.runFor(100);
   },
 }, {
-  name: "the sender is killed when it has acknowledged 2000 events",
+  name: "the sender is killed right after it acknowledges 2000 events",
   breach: "lost",
   play(world) {
     let answered = 0;

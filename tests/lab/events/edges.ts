@@ -77,7 +77,7 @@ export const EDGES: readonly Edge[] = [
     },
   },
   {
-    name: "a new host loses its file of positions",
+    name: "a new host loses its saved event log positions",
     play(world, host, seed) {
       rebuild(world, host);
       start(world, host, seed);
@@ -87,7 +87,7 @@ export const EDGES: readonly Edge[] = [
     },
   },
   ...[0, 60_000].map((downMs): Edge => ({
-    name: `a host is rebuilt within ${downMs} ms, and the cluster calls it`,
+    name: `a host is rebuilt within ${downMs} ms, and the cluster reconnects to it`,
     play(world, host) {
       rebuild(world, host);
       world.cluster.runFor(downMs);
@@ -95,7 +95,7 @@ export const EDGES: readonly Edge[] = [
     },
   })),
   {
-    name: "a rebuilt host has joined its own address, and the cluster calls it",
+    name: "a rebuilt host has joined its own address, and the cluster reconnects to it",
     play(world, host) {
       rebuild(world, host);
       start(world, host, host);
@@ -114,7 +114,7 @@ export const EDGES: readonly Edge[] = [
     },
   })),
   {
-    name: "a new host sends before its join, beside an upgraded member",
+    name: "a new host sends events before it joins a cluster with an upgraded member",
     older: 1,
     play(world, host, seed) {
       world.host(host).isOlder = false;
@@ -123,7 +123,8 @@ export const EDGES: readonly Edge[] = [
     },
   },
   ...[3, 1].map((hours): Edge => ({
-    name: `a new host sends before its join, while a member of ${hours} h is down for 2 h`,
+    name:
+      `a new host sends events before it joins, while a member that joined ${hours} h ago is down for 2 h`,
     // Only its wall clock tells the younger member that the events are not from before its join.
     missed: hours < 2 ? 2 : 0,
     play(world, host, seed) {
@@ -198,7 +199,7 @@ export const EDGES: readonly Edge[] = [
     },
   },
   {
-    name: "a new host sends before its join, after a member of a quiet cluster was killed",
+    name: "a new host sends events before it joins, after a member of a quiet cluster was killed",
     play(world, host, seed) {
       rebuild(world, host);
       start(world, host, seed);
@@ -245,7 +246,7 @@ export const EDGES: readonly Edge[] = [
     },
   },
   {
-    name: "a member has reported five events, and restarts",
+    name: "a member restarts after reporting five missed events",
     missed: 5,
     play(world, host, seed) {
       stop(world, host);
