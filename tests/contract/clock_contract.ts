@@ -60,7 +60,7 @@ export function clockContract(name: string, makeWorld: () => ClockWorld): void {
     equal(fired, 1);
   });
 
-  test("timers fire in order of deadline, or in order of arming if it is equal", async ({ clock, pass }) => {
+  test("timers fire in order of deadline, and those with equal deadlines in the order they were armed", async ({ clock, pass }) => {
     const random = new SeededRandom(11);
     const armed: { delay: number; index: number }[] = [];
     const fired: number[] = [];

@@ -51,7 +51,7 @@ export function idleStreamContract(test: Register): void {
       deepEqual([near.ends, far.ends], [[], [true]]);
     });
 
-    test(`the ${closing}'s process ends: the other end is notified without a goodbye`, async (world) => {
+    test(`the ${closing}'s process exits: the other end is notified without a goodbye`, async (world) => {
       const pair = await exchange(world, "both");
       const [near, far] = ends(pair);
       pair[closing].close();
@@ -61,7 +61,7 @@ export function idleStreamContract(test: Register): void {
       deepEqual([near.ends, far.ends], [[], [false]]);
     });
 
-    test(`the ${closing} closes its held streams and ends: the other end receives a goodbye`, async (world) => {
+    test(`the ${closing} closes its held streams and exits: the other end receives a goodbye`, async (world) => {
       const pair = await exchange(world, "both");
       const [near, far] = ends(pair);
       near.stream!.close();

@@ -40,7 +40,7 @@ Deno.test(
   },
 );
 
-Deno.test("Node.js: errors have Go's texts", async () => {
+Deno.test("Node.js: error messages have the same wording as in Go", async () => {
   const taken = await platform.bindGossip("127.0.0.1", 0, OPTIONS);
   const { port } = taken.bound;
   await rejects(platform.bindGossip("127.0.0.1", port, OPTIONS), {
@@ -86,7 +86,7 @@ Deno.test("Node.js: if only the UDP port is in use, no socket stays open", async
   ok(after < before + 10, `${before} open files, then ${after}`);
 });
 
-Deno.test("Node.js: streams over TCP and Unix sockets transfer bytes both ways, until the end", async () => {
+Deno.test("Node.js: streams over TCP and Unix sockets transfer bytes both ways, until they are closed", async () => {
   const directory = mkdtempSync(`${tmpdir()}/serf-node-`);
   const servers = [await echo({ host: "127.0.0.1", port: 0 }), await echo({ path: `${directory}/socket` })];
   try {

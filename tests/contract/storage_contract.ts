@@ -60,7 +60,7 @@ export function storageContract(name: string, makeWorld: () => StorageWorld): vo
     equal(text(await open()), "");
   });
 
-  test("a replacement removes the content; later bytes are appended", async ({ open }) => {
+  test("replacing a file discards its old content, and later bytes are appended to the new content", async ({ open }) => {
     const storage = await open();
     await write(storage, "append", bytes("long and old\n"));
     await write(storage, "replace", bytes("new\n"));

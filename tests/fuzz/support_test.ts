@@ -128,7 +128,7 @@ const FAULTS: readonly (readonly [what: string, wrong: Target, expected: RegExp]
   ],
 ];
 
-Deno.test("runBatch() finds a value that differs in longer formats", async () => {
+Deno.test("runBatch() finds a decoder that misreads longer encodings of the same value", async () => {
   const decodeSmall: Decode = (bytes, start, end) => {
     if (end - start !== 2 || bytes[start + 1]! > 0x7f) throw new WireError("not a small integer", start);
     return bytes[start + 1];
@@ -138,7 +138,7 @@ Deno.test("runBatch() finds a value that differs in longer formats", async () =>
   match(await failureOf(narrow), /longer formats decode to another value: 09c[c-f]/);
 });
 
-Deno.test("widened() rewrites the heads of one value only", () => {
+Deno.test("widened() rewrites one value with longer headers, and leaves the surrounding bytes alone", () => {
   const short = Uint8Array.of(7, 0x81, 0xa1, 0x61, 0x91, 5, 0xc0);
   const hex = (choice: number) => [...widened(short, 1, choice)].map((byte) => byte.toString(16)).join(" ");
   equal(hex(0), "7 de 0 1 d9 1 61 dc 0 1 cc 5 c0");

@@ -55,11 +55,11 @@ const RESULTS = [
 ] as const;
 
 for (const [name, { hex: expected, encode }] of Object.entries(RECORDS)) {
-  Deno.test(`golden: rpc: the record of ${name} is that of Serf 0.9.4`, () =>
+  Deno.test(`golden: rpc: the record of ${name} is the same as in Serf 0.9.4`, () =>
     equal(hex(encoded(encode)), expected));
 }
 
-Deno.test("golden: rpc: the records of a query's results are those of Serf 0.9.4, and can be decoded", () => {
+Deno.test("golden: rpc: the records of a query's results are the same as in Serf 0.9.4, and can be decoded", () => {
   for (const [type, from, payload, expected] of RESULTS) {
     const bytes = encoded((writer) => QUERY_RECORD.write(writer, { type, from, payload }));
     equal(hex(bytes), expected);
