@@ -112,24 +112,27 @@ testOurs("e2e: an agent reads its key and token from systemd", (ours) =>
     match((await setup.run("common-secret", "keys", "-list")).output, /^HxwdHh8A\S+ +\[1\/1\]$/m);
   }));
 
-testOurs("e2e: a reload withdraws a token, and ends its connections", (ours) =>
-  withAgents(async (start) => {
-    using setup = new Setup(ours, TOKENS);
-    const agent = await start({ binary: ours, name: "one", host: "127.0.84.3", args: setup.flags });
-    const args = ["monitor", `-rpc-addr=unix:${setup.socket}`, "-rpc-auth=grafana-secret"];
-    const monitor = new RunningChild(ours, args, setup.directory);
-    // The monitor prints the agent's log only after its last request. A reload before that would fail this request.
-    ok(await monitor.until("Accepted client"), monitor.stdout);
-    setup.configure({ read_tokens: { grafana: "other" } });
-    Deno.kill(agent.pid, "SIGHUP");
-    await monitor.ended();
-    match(monitor.stdout, /Remote side ended the monitor/);
-    match((await setup.run("grafana-secret", "members")).output, /Invalid authentication token/);
-    equal((await setup.run("other", "members")).code, 0);
-  }));
+testOurs(
+  "e2e: a reload revokes a removed token, and closes the connections that use it",
+  (ours) =>
+    withAgents(async (start) => {
+      using setup = new Setup(ours, TOKENS);
+      const agent = await start({ binary: ours, name: "one", host: "127.0.84.3", args: setup.flags });
+      const args = ["monitor", `-rpc-addr=unix:${setup.socket}`, "-rpc-auth=grafana-secret"];
+      const monitor = new RunningChild(ours, args, setup.directory);
+      // The monitor prints the agent's log only after its last request. A reload before that would fail this request.
+      ok(await monitor.until("Accepted client"), monitor.stdout);
+      setup.configure({ read_tokens: { grafana: "other" } });
+      Deno.kill(agent.pid, "SIGHUP");
+      await monitor.ended();
+      match(monitor.stdout, /Remote side ended the monitor/);
+      match((await setup.run("grafana-secret", "members")).output, /Invalid authentication token/);
+      equal((await setup.run("other", "members")).code, 0);
+    }),
+);
 
 testOurs(
-  "e2e: an agent replaces the socket of a killed one, and removes its own at the end",
+  "e2e: an agent replaces the RPC socket of a killed agent, and removes its own when it exits",
   (ours) =>
     withAgents(async (start) => {
       using setup = new Setup(ours, {});

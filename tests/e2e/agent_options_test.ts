@@ -22,7 +22,7 @@ async function output(sandbox: Sandbox, commands: string): Promise<string> {
 }
 
 Deno.test({
-  name: "e2e: join_command runs until its addresses can be joined, and ends with the agent",
+  name: "e2e: join_command is retried until the join succeeds, and is stopped when the agent exits",
   ignore: IGNORED,
   fn: async () => {
     await using sandbox = await Sandbox.create(OURS!);

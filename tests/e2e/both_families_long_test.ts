@@ -7,7 +7,8 @@ import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 
 for (const setting of [0, 1]) {
   Deno.test({
-    name: `e2e: with bindv6only=${setting}, agents and members at a wildcard address use both families`,
+    name:
+      `e2e: with bindv6only=${setting}, agents and members bound to a wildcard address use both IPv4 and IPv6`,
     ignore: OURS === undefined || !CAN_SANDBOX,
     async fn() {
       await using sandbox = await Sandbox.create(OURS!);

@@ -123,7 +123,7 @@ print("ready", flush=True)
 server.serve_forever()`;
 
 testOurs(
-  "e2e: an HTTPS check sends a name and headers, trusts a file, and accepts an abrupt end",
+  "e2e: an HTTPS check uses headers, tls_server_name and tls_ca_file, and tolerates an abrupt close",
   async (ours) => {
     const directory = await Deno.makeTempDir();
     await certify(directory);
@@ -168,7 +168,7 @@ testOurs(
 );
 
 testOurs(
-  "e2e: another member follows a service, a reload, and a drain that survives a kill",
+  "e2e: other members see tags change with a check, a reload and a drain, and the drain survives SIGKILL",
   async (ours) => {
     const directory = await Deno.makeTempDir();
     let status = 200;

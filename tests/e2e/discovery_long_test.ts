@@ -5,7 +5,8 @@ import { deepEqual } from "../support/assert.ts";
 import { HAPROXY, withWebFarm } from "../support/web_farm.ts";
 
 Deno.test({
-  name: "e2e: HAProxy keeps its servers while its only agent is away for 45 s, and follows it afterwards",
+  name:
+    "e2e: HAProxy keeps its servers while its only agent is down for 45 s, and gets updates again afterwards",
   ignore: OURS === undefined || HAPROXY === undefined,
   fn: () =>
     withWebFarm("127.0.180", async (farm) => {

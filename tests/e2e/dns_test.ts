@@ -32,7 +32,7 @@ function test(name: string, run: (ours: string, file: string) => Promise<void>):
 }
 
 test(
-  "e2e: dns: an agent answers over UDP and TCP, follows its members, reloads, and has metrics",
+  "e2e: dns: an agent answers over UDP and TCP, tracks membership, applies reloads, and exports metrics",
   (binary, file) =>
     withAgents(async (start) => {
       await Deno.writeTextFile(file, "{}");
@@ -82,7 +82,7 @@ test(
 );
 
 test(
-  "e2e: dns: a port that is taken ends the start, and serf validate finds faults",
+  "e2e: dns: an agent does not start if the DNS port is in use, and serf validate reports invalid options",
   async (binary, file) => {
     using _taken = Deno.listen({ hostname: ALICE, port: 8600 });
     const agent = await runCommand(binary, [

@@ -64,21 +64,27 @@ const MISTAKES: readonly Mistake[] = [
 ];
 
 for (const { wrong, fleet: shared = {}, isReloaded, there, elsewhere = there } of MISTAKES) {
-  testFleet(`${JSON.stringify(wrong)} among ${JSON.stringify(shared)}`, shared, async (fleet) => {
-    const apply = (changes: Options) =>
-      isReloaded ? fleet.reload("web3", changes) : fleet.restart("web3", changes);
-    await apply(wrong);
-    // The members take a new address only after they have tried the old one.
-    if (`${wrong["advertise"]}`.startsWith("192.")) {
-      await fleet.prints("web2", "serf members -name=web3", new RegExp(`${wrong["advertise"]}`));
-    }
-    await fleet.finds("web2", elsewhere);
-    await fleet.finds("web3", there);
-    const members = await fleet.sh("web2", "serf members");
-    ok(!members.includes("127.0.0.1"), members);
-    await apply({});
-    await fleet.isHealthy();
-  });
+  testFleet(
+    `it gives the expected diagnosis for one host with ${JSON.stringify(wrong)} in a cluster with ${
+      JSON.stringify(shared)
+    }`,
+    shared,
+    async (fleet) => {
+      const apply = (changes: Options) =>
+        isReloaded ? fleet.reload("web3", changes) : fleet.restart("web3", changes);
+      await apply(wrong);
+      // The members take a new address only after they have tried the old one.
+      if (`${wrong["advertise"]}`.startsWith("192.")) {
+        await fleet.prints("web2", "serf members -name=web3", new RegExp(`${wrong["advertise"]}`));
+      }
+      await fleet.finds("web2", elsewhere);
+      await fleet.finds("web3", there);
+      const members = await fleet.sh("web2", "serf members");
+      ok(!members.includes("127.0.0.1"), members);
+      await apply({});
+      await fleet.isHealthy();
+    },
+  );
 }
 
 /** The mistakes of a host that has never been a member: the finding there, and the output on web2. */
@@ -95,7 +101,7 @@ const NEW_HOSTS: readonly (readonly [Options, string, RegExp])[] = [
 ];
 
 for (const [wrong, there, elsewhere] of NEW_HOSTS) {
-  testFleet(`a new host with ${JSON.stringify(wrong)}`, {}, async (fleet) => {
+  testFleet(`it reports the problem of a new host with ${JSON.stringify(wrong)}`, {}, async (fleet) => {
     await fleet.add("web4");
     await fleet.configure("web4", wrong);
     await fleet.start("web4");

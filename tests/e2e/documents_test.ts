@@ -27,7 +27,8 @@ Deno.test({
 });
 
 Deno.test({
-  name: "e2e: documents: the example for a payload over HTTP also works for one that base64 would wrap",
+  name:
+    "e2e: documents: the example that sends a payload over HTTP works even if base64 would wrap the payload",
   ignore: OURS === undefined || !CAN_SANDBOX,
   fn: async () => {
     const blocks = codeBlocks(await readDocument("docs/reference/interfaces.md"));

@@ -5,7 +5,7 @@ import { testOurs } from "../lab/binaries.ts";
 
 const HOST = "127.0.95.1";
 
-testOurs("e2e: an endless file is refused by its name", async (ours) => {
+testOurs("e2e: an endless input file is rejected with an error that names it", async (ours) => {
   const directory = await Deno.makeTempDir();
   const agent = (flag: string) => ["agent", `-bind=${HOST}`, `-rpc-addr=${HOST}:7373`, flag];
   const withKey = async (key: string) => {
@@ -31,7 +31,7 @@ testOurs("e2e: an endless file is refused by its name", async (ours) => {
 });
 
 testOurs(
-  "e2e: an agent runs without a snapshot and a history of 64 GiB, and leaves them alone",
+  "e2e: an agent starts despite snapshot and history files of 64 GiB, and does not truncate them",
   (ours) =>
     withAgents(async (start) => {
       const dir = await Deno.makeTempDir();

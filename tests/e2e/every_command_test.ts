@@ -77,7 +77,7 @@ async function writeSourceProgram(path: string): Promise<void> {
 }
 
 testOurs(
-  "e2e: the executable answers every command and route for each role as the source does",
+  "e2e: the executable and the source give the same result for every command, route and role",
   (ours) =>
     withAgents(async (start) => {
       const run = (binary: string, host: string) =>

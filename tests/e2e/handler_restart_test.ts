@@ -67,7 +67,7 @@ for (const signal of ["SIGTERM", "SIGKILL"] as const) {
   });
 }
 
-testOurs("e2e: an agent without a snapshot logs the runs that it drops at its end", async (ours) => {
+testOurs("e2e: an agent without a snapshot logs the runs that it drops when it shuts down", async (ours) => {
   const [ran, output] = await restart(ours, "SIGTERM", false);
   equal(ran, "v0");
   match(output, /\[WARN\] agent: Dropped 9 runs of 'cd' for events from sender: the agent is shutting down/);

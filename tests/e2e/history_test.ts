@@ -3,7 +3,7 @@ import { equal, match, ok } from "../support/assert.ts";
 import { type AgentSpec, commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
 import { testOurs } from "../lab/binaries.ts";
 
-testOurs("e2e: after a restart of all agents, history tells what happened before", async (ours) => {
+testOurs("e2e: after a restart of all agents, serf history shows what happened before", async (ours) => {
   const directory = await Deno.makeTempDir();
   const specs = [1, 2, 3].map((i): AgentSpec => ({
     binary: ours,
@@ -45,7 +45,7 @@ testOurs("e2e: after a restart of all agents, history tells what happened before
 });
 
 testOurs(
-  "e2e: a history in the configuration directory has a failed reload and the user events",
+  "e2e: a history file in the config directory keeps user events and a failed reload across a restart",
   async (ours) => {
     const directory = await Deno.makeTempDir();
     const history = `-history=${directory}/history.json`;

@@ -15,7 +15,7 @@ async function startAgent(hosts: BridgedHosts, address: string, command: string)
 }
 
 Deno.test({
-  name: "e2e: running agents move when DHCP changes their addresses, also for HashiCorp's agent",
+  name: "e2e: running agents move when DHCP changes their addresses, and HashiCorp's agent sees the move too",
   ignore: OURS === undefined || THEIRS === undefined || !CAN_SANDBOX,
   async fn() {
     await using sandbox = await Sandbox.create(OURS!);
@@ -51,7 +51,8 @@ Deno.test({
 });
 
 Deno.test({
-  name: "e2e: the flag in the error of a host with only a global IPv6 address starts its agent",
+  name:
+    "e2e: on a host with only a global IPv6 address, the agent starts with the flag that its error suggests",
   ignore: OURS === undefined || !CAN_SANDBOX,
   async fn() {
     await using sandbox = await Sandbox.create(OURS!);

@@ -32,7 +32,7 @@ testOurs(
     }),
 );
 
-testOurs("e2e: HTTP: pages of other sites are refused", (ours) =>
+testOurs("e2e: HTTP: requests from other websites are refused", (ours) =>
   withAgents(async (start) => {
     const host = `${NET}.73`;
     const agent = await start({ binary: ours, name: "one", host, args: [`-http-addr=${host}:${PORT}`] });

@@ -98,18 +98,21 @@ testImage("a new member runs no old event, is not drained, and catches up", asyn
   equal(await hosts.run("serf members -name=three -tag web=up"), "\n");
 });
 
-testImage("a renamed host, a new container and a host without an id go on as before", async (hosts) => {
-  for (
-    const [host, name, machine] of [[3, "renamed", "2"], [4, "original", "4"], [5, "unknown", ""]] as const
-  ) {
-    await hosts.run(`cp -a 2 ${host}`);
-    await hosts.boot(host, name, machine, WEB);
-    equal(await hosts.notesOf(host, name), "before since", name);
-    equal(await hosts.run("serf members -status=alive -tag web=up"), "\n", name);
-  }
-});
+testImage(
+  "a renamed host, a new container and a host without a machine ID keep their saved state",
+  async (hosts) => {
+    for (
+      const [host, name, machine] of [[3, "renamed", "2"], [4, "original", "4"], [5, "unknown", ""]] as const
+    ) {
+      await hosts.run(`cp -a 2 ${host}`);
+      await hosts.boot(host, name, machine, WEB);
+      equal(await hosts.notesOf(host, name), "before since", name);
+      equal(await hosts.run("serf members -status=alive -tag web=up"), "\n", name);
+    }
+  },
+);
 
-testImage("a clone under the old name announces no leave", async (hosts) => {
+testImage("a clone with the same name as the original does not announce its leave", async (hosts) => {
   await hosts.run("cp -a 2 3");
   await hosts.boot(2, "original", "2", WEB);
   await hosts.until("serf members -status=alive | grep original");

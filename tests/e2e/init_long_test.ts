@@ -178,7 +178,7 @@ testInit("a secret that is damaged or in the wrong place is refused, and not sho
   equal(await two.run("ls"), "");
 });
 
-testInit("after a change of the key, only the newly printed secret works", async (one, two) => {
+testInit("after a key rotation, only the newly printed secret works", async (one, two) => {
   const old = secretIn(await one.run("serf init -dir=d"));
   await one.startAgent();
   await one.run(`serf keygen >new; serf keys -install=- <new; serf keys -use=- <new`);
@@ -204,7 +204,7 @@ testInit("after a change of the key, only the newly printed secret works", async
   ok(!partly.includes("No member"), partly);
 });
 
-testInit("only those who may list the keys get the secret", async (one, two) => {
+testInit("printing the join secret requires the admin role", async (one, two) => {
   await one.run(`mkdir d; umask 077; echo '{"write_tokens": {"ci": "w"}, "rpc_auth": "a"}' >d/tokens.json`);
   const output = await one.run("serf init -dir=d");
   ok(!output.includes("Warning"), output);
@@ -223,24 +223,30 @@ testInit("only those who may list the keys get the secret", async (one, two) => 
   ok(!closed.includes("Warning"), closed);
 });
 
-testInit("a host in a cluster without a key is refused until it gives that up", async (one, two) => {
-  await one.startAgent("serf agent");
-  await one.refuses(
-    "serf init -print",
-    /^Error getting the secret: the agent is running without an encryption key/,
-  );
+testInit(
+  "a host in an unencrypted cluster is refused until it leaves and deletes its snapshot",
+  async (one, two) => {
+    await one.startAgent("serf agent");
+    await one.refuses(
+      "serf init -print",
+      /^Error getting the secret: the agent is running without an encryption key/,
+    );
 
-  await two.run(
-    `mkdir d; echo '{"snapshot_path": "${two.home}/snapshot", "rejoin_after_leave": true}' >d/own.json`,
-  );
-  const agent = await two.startAgent("serf agent -config-dir=d -join=192.168.7.1");
-  await two.refuses("serf init -dir=d", /in an unencrypted cluster: the agent at \S+ lists other members\./);
-  await two.run("serf leave");
-  await agent.ended();
-  await two.refuses("serf init -dir=d", /in an unencrypted cluster: \S+snapshot lists other members\./);
-  await two.run("rm snapshot; serf init -dir=d");
-  equal(JSON.parse(await two.run("cat d/cluster.json")).snapshot_path, undefined, "it keeps its own path");
-});
+    await two.run(
+      `mkdir d; echo '{"snapshot_path": "${two.home}/snapshot", "rejoin_after_leave": true}' >d/own.json`,
+    );
+    const agent = await two.startAgent("serf agent -config-dir=d -join=192.168.7.1");
+    await two.refuses(
+      "serf init -dir=d",
+      /in an unencrypted cluster: the agent at \S+ lists other members\./,
+    );
+    await two.run("serf leave");
+    await agent.ended();
+    await two.refuses("serf init -dir=d", /in an unencrypted cluster: \S+snapshot lists other members\./);
+    await two.run("rm snapshot; serf init -dir=d");
+    equal(JSON.parse(await two.run("cat d/cluster.json")).snapshot_path, undefined, "it keeps its own path");
+  },
+);
 
 testInit("the whole configuration is checked before anything is written", async (one, two) => {
   const unwritten = /\nThe agent would not start, so nothing was written\n$/;
@@ -292,7 +298,7 @@ testInit("a host with several addresses says which one it has chosen", async (on
 });
 
 testInit(
-  "the secret carries -access=group to new hosts, and to those that have the key",
+  "the join secret applies -access=group to new hosts, and to hosts that already have the key",
   async (one, two, three) => {
     await one.refuses("serf init -dir=d -access=", /^-access must be 'group' or 'open'/);
     await one.run("mkdir d; echo {} >d/access.json");
@@ -323,57 +329,65 @@ testInit("-access=group warns of an RPC socket that the group cannot open", asyn
   ok(!(await initWith("0666")).includes("Warning"));
 });
 
-testInit("options to join can be there before, and a name outlasts the members", async (one, two, three) => {
-  await one.asRoot("echo 192.168.7.2 seeds.example >>/etc/hosts");
-  await one.run(`mkdir d; echo '{"retry_join": ["192.168.7.2"]}' >d/own.json`);
-  const first = await one.run("serf init -dir=d -retry-join=seeds.example");
-  match(first, /^Warning: The configuration already lists hosts to join/m);
-  const secret = secretIn(first);
-  deepEqual(decodeSecret(secret).addresses, ["seeds.example", "192.168.7.1:7946"]);
-  await two.run(`mkdir d; echo '{"join_command": "echo 192.168.7.1"}' >d/own.json; ${join(secret)}`);
-  await two.startAgent();
+testInit(
+  "existing join options are allowed, and a host name in the secret works without the first host",
+  async (one, two, three) => {
+    await one.asRoot("echo 192.168.7.2 seeds.example >>/etc/hosts");
+    await one.run(`mkdir d; echo '{"retry_join": ["192.168.7.2"]}' >d/own.json`);
+    const first = await one.run("serf init -dir=d -retry-join=seeds.example");
+    match(first, /^Warning: The configuration already lists hosts to join/m);
+    const secret = secretIn(first);
+    deepEqual(decodeSecret(secret).addresses, ["seeds.example", "192.168.7.1:7946"]);
+    await two.run(`mkdir d; echo '{"join_command": "echo 192.168.7.1"}' >d/own.json; ${join(secret)}`);
+    await two.startAgent();
 
-  // The first host never starts.
-  match(await three.run(join(secret)), /^The member at seeds\.example accepts the key/m);
-  const agent = await three.startAgent();
-  await three.untilAlive(2);
-  const addresses = ["10.9.9.9", "seeds.example", "192.168.7.3:7946", "192.168.7.2:7946"];
-  deepEqual(decodeSecret(await three.run("serf init -print -retry-join=10.9.9.9")).addresses, addresses);
-  await three.run("serf leave");
-  await agent.ended();
-  const stopped = await three.run("serf init -dir=d -print -retry-join=10.9.9.9");
-  match(stopped, /^Warning: .* the secret is outdated$/m);
-  deepEqual(decodeSecret(stopped), { ...decodeSecret(secret), addresses });
-  match(await three.run("serf init -print -rpc-addr=127.0.0.1:7373", 1), /connection refused/);
-});
+    // The first host never starts.
+    match(await three.run(join(secret)), /^The member at seeds\.example accepts the key/m);
+    const agent = await three.startAgent();
+    await three.untilAlive(2);
+    const addresses = ["10.9.9.9", "seeds.example", "192.168.7.3:7946", "192.168.7.2:7946"];
+    deepEqual(decodeSecret(await three.run("serf init -print -retry-join=10.9.9.9")).addresses, addresses);
+    await three.run("serf leave");
+    await agent.ended();
+    const stopped = await three.run("serf init -dir=d -print -retry-join=10.9.9.9");
+    match(stopped, /^Warning: .* the secret is outdated$/m);
+    deepEqual(decodeSecret(stopped), { ...decodeSecret(secret), addresses });
+    match(await three.run("serf init -print -rpc-addr=127.0.0.1:7373", 1), /connection refused/);
+  },
+);
 
-testInit("a named cluster runs beside another one, and its scripts act on it", async (one, two) => {
-  await one.run("serf init -dir=plain");
-  await one.startAgent("serf agent -config-dir=plain");
-  const taken = await one.run("serf init -dir=second -access=group");
-  match(taken, /^Warning: Port 7946 is already in use\..*\nWarning: Port 7373 is already in use\./);
+testInit(
+  "a named cluster runs beside another one, and its scripts talk to their own agent",
+  async (one, two) => {
+    await one.run("serf init -dir=plain");
+    await one.startAgent("serf agent -config-dir=plain");
+    const taken = await one.run("serf init -dir=second -access=group");
+    match(taken, /^Warning: Port 7946 is already in use\..*\nWarning: Port 7373 is already in use\./);
 
-  const output = await one.run("serf init -dir=d -cluster=cache -access=group");
-  ok(!output.includes("Warning"), output);
-  match(output, /^The cluster 'cache' uses the port 24719\./m);
-  const [exports] = /export SERF_RPC_ADDR=\S+ SERF_TOKEN_DIR=\S+/.exec(output)!;
-  const scripts = {
-    event_handlers: ["query:mark=serf tags -set own=1 && serf tags -rpc-addr=127.0.0.1:7373 -set other=1"],
-    checks: [{ name: "c", command: "serf tags -set checked=1", interval: "1s", tags: { up: "1" } }],
-  };
-  await one.run(`echo ${quoted(JSON.stringify(scripts))} >d/scripts.json`);
-  await one.startAgent();
-  await two.refuses(
-    `echo ${quoted(output)} | serf init -dir=d -join=- -cluster=web`,
-    /belongs to the cluster 'cache'/,
-  );
-  await two.run(`echo ${quoted(output)} | serf init -dir=d -join=-`);
-  await two.startAgent();
-  await one.run(`${exports}; serf query -first -timeout=5m -node=host1 mark`);
-  await eventually("the scripts have set their tags", PATIENCE_MS, async () => {
-    return /checked=1.*own=1.*\nhost2 +192\.168\.7\.2:24719/.test(await one.run(`${exports}; serf members`));
-  });
-  match(await one.run("serf members"), /^host1 +192\.168\.7\.1:7946 +alive +other=1\n$/);
-  const { cluster, port } = decodeSecret(await one.run(`${exports}; serf init -print`));
-  deepEqual([cluster, port], ["cache", 24_719]);
-});
+    const output = await one.run("serf init -dir=d -cluster=cache -access=group");
+    ok(!output.includes("Warning"), output);
+    match(output, /^The cluster 'cache' uses the port 24719\./m);
+    const [exports] = /export SERF_RPC_ADDR=\S+ SERF_TOKEN_DIR=\S+/.exec(output)!;
+    const scripts = {
+      event_handlers: ["query:mark=serf tags -set own=1 && serf tags -rpc-addr=127.0.0.1:7373 -set other=1"],
+      checks: [{ name: "c", command: "serf tags -set checked=1", interval: "1s", tags: { up: "1" } }],
+    };
+    await one.run(`echo ${quoted(JSON.stringify(scripts))} >d/scripts.json`);
+    await one.startAgent();
+    await two.refuses(
+      `echo ${quoted(output)} | serf init -dir=d -join=- -cluster=web`,
+      /belongs to the cluster 'cache'/,
+    );
+    await two.run(`echo ${quoted(output)} | serf init -dir=d -join=-`);
+    await two.startAgent();
+    await one.run(`${exports}; serf query -first -timeout=5m -node=host1 mark`);
+    await eventually("the scripts have set their tags", PATIENCE_MS, async () => {
+      return /checked=1.*own=1.*\nhost2 +192\.168\.7\.2:24719/.test(
+        await one.run(`${exports}; serf members`),
+      );
+    });
+    match(await one.run("serf members"), /^host1 +192\.168\.7\.1:7946 +alive +other=1\n$/);
+    const { cluster, port } = decodeSecret(await one.run(`${exports}; serf init -print`));
+    deepEqual([cluster, port], ["cache", 24_719]);
+  },
+);

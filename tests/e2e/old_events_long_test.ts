@@ -56,7 +56,7 @@ for (const rejoins of [false, true]) {
   );
 
   testOurs(
-    `e2e: an event during a reboot runs, or the host says that it skips it${suffix}`,
+    `e2e: an event sent during a reboot either runs or is reported as skipped${suffix}`,
     (ours) =>
       withServiceHosts("127.0.172", async (add) => {
         const seed = add("seed");
@@ -85,7 +85,7 @@ for (const rejoins of [false, true]) {
 }
 
 testOurs(
-  "e2e: a rebuilt host that the cluster calls runs no earlier event",
+  "e2e: a rebuilt host runs no earlier event when the cluster reconnects to it",
   (ours) =>
     withServiceHosts("127.0.172", async (add) => {
       const seed = add("seed");

@@ -6,7 +6,7 @@ import { codeBlocks, readDocument } from "../support/documents.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 
 Deno.test({
-  name: "e2e: the same crontab on three hosts runs a job once, also after the first host has left",
+  name: "e2e: the same crontab on three hosts runs a job once, even after the first host has left",
   ignore: OURS === undefined || !CAN_SANDBOX,
   fn: async () => {
     const { text } = codeBlocks(await readDocument("docs/handlers.md")).find(({ text }) =>

@@ -75,7 +75,7 @@ testOurs(
 );
 
 testOurs(
-  "e2e: an agent raises its soft limit of open files, and its handlers run with the old one",
+  "e2e: an agent raises its soft limit on open files, but its handlers keep the original limit",
   (ours) =>
     withLimits(ours, "ulimit -S -n 200; ulimit -H -n 2000", "127.15.71.2", async (agent) => {
       await subscribeAll(ours, agent);

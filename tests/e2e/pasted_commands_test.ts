@@ -20,7 +20,7 @@ async function paste(ours: string, directory: string, commands: readonly string[
 }
 
 testOurs(
-  "e2e: the commands of serf doctor remove members with any name, and run nothing else",
+  "e2e: the commands that serf doctor suggests remove members with any name, and run nothing else",
   (ours) =>
     withAgents(async (start) => {
       const agent = await start({ binary: ours, name: "one", host: HOST });
@@ -54,7 +54,7 @@ testOurs(
     }),
 );
 
-testOurs("e2e: the commands of serf validate correct files with any name", async (ours) => {
+testOurs("e2e: the commands that serf validate suggests fix files with any name", async (ours) => {
   const directory = await Deno.makeTempDir();
   try {
     const script = `${directory}/run.sh`;

@@ -33,7 +33,7 @@ const ALERTS = `${ROOT}/packaging/prometheus-alerts.yml`;
 
 Deno.test({
   name:
-    "e2e: Prometheus accepts every metric, dashboard and alerts use only existing ones, members are targets",
+    "e2e: Prometheus accepts every metric and discovers the members, and the dashboard and alerts use only existing metrics",
   ignore: OURS === undefined || PROMETHEUS === undefined || PROMTOOL === undefined,
   fn: () =>
     withAgents(async (start) => {

@@ -23,7 +23,7 @@ async function shows(agent: RunningAgent, text: string, ...args: string[]): Prom
 }
 
 test(
-  "e2e: three copies on one host are restarted one by one, beside a cache that stays",
+  "e2e: restarting a host's three copies one at a time loses no request, and its cache stays published",
   "127.0.176",
   async (farm) => {
     const front = await farm.agent(1);
@@ -78,27 +78,31 @@ test("e2e: a canary gets its share of the requests, and a reload changes it", "1
   ok(half >= 45 && half <= 55, `${half} %`);
 });
 
-test("e2e: with dns_fallback, health pages that all fail cost no request", "127.0.178", async (farm) => {
-  const servers = [1, 2, 3].map((number) => farm.serve(number));
-  const agents: RunningAgent[] = [];
-  for (const [i, server] of servers.entries()) {
-    agents.push(await farm.agent(i + 1, { checks: [server.check()], dns_fallback: true }));
-  }
-  await farm.startHaproxy();
-  await farm.untilBalanced(servers);
-  const failures = await farm.underLoad(async () => {
-    await commandAt(OURS!, agents[2]!, "drain");
-    servers[0]!.health = 503;
-    await farm.untilBalanced([servers[1]!]);
-    servers[1]!.health = servers[2]!.health = 503;
-    await shows(agents[0]!, "web  0 of 3  web1 and web2 fail, web3 is drained\n");
-    await farm.untilBalanced(servers.slice(0, 2));
-    await farm.untilServed(50);
-    servers[0]!.health = 200;
-    await farm.untilBalanced([servers[0]!]);
-  });
-  deepEqual(failures, []);
-});
+test(
+  "e2e: with dns_fallback, no request is lost when the health checks of all copies fail",
+  "127.0.178",
+  async (farm) => {
+    const servers = [1, 2, 3].map((number) => farm.serve(number));
+    const agents: RunningAgent[] = [];
+    for (const [i, server] of servers.entries()) {
+      agents.push(await farm.agent(i + 1, { checks: [server.check()], dns_fallback: true }));
+    }
+    await farm.startHaproxy();
+    await farm.untilBalanced(servers);
+    const failures = await farm.underLoad(async () => {
+      await commandAt(OURS!, agents[2]!, "drain");
+      servers[0]!.health = 503;
+      await farm.untilBalanced([servers[1]!]);
+      servers[1]!.health = servers[2]!.health = 503;
+      await shows(agents[0]!, "web  0 of 3  web1 and web2 fail, web3 is drained\n");
+      await farm.untilBalanced(servers.slice(0, 2));
+      await farm.untilServed(50);
+      servers[0]!.health = 200;
+      await farm.untilBalanced([servers[0]!]);
+    });
+    deepEqual(failures, []);
+  },
+);
 
 test(
   "e2e: HAProxy gets 60 copies from the agent of another host, and keeps them",

@@ -131,7 +131,7 @@ testOnDisk(
     }),
 );
 
-testOnDisk("members of the library with a frozen disk answer, on each runtime", async (disk) => {
+testOnDisk("library members answer queries while their disk is frozen, on each runtime", async (disk) => {
   await using program = await MemberProgram.bundle();
   const runtimes = Object.keys(RUNTIMES) as Runtime[];
   await withAgents(async (start) => {

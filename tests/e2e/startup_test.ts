@@ -15,7 +15,7 @@ testOurs("e2e: version prints the release, the protocol and the commit", async (
 });
 
 testOurs(
-  "e2e: the executable finds each command, also if an argument is the name of another",
+  "e2e: the executable finds each command, even if an argument is the name of another",
   async (ours) => {
     for (const { name, load } of COMMANDS) {
       const { help } = (await load()).default;
@@ -96,12 +96,15 @@ testOurs(
     }),
 );
 
-testOurs("e2e: an agent adds priorities only if JOURNAL_STREAM is its own output", async (ours) => {
-  for (const [fd, expected] of [[1, /^<3>==> Unknown profile/], [2, /^==> Unknown profile/]] as const) {
-    const script = `JOURNAL_STREAM=$(stat -L -c %d:%i /proc/$$/fd/${fd}) ${ours} agent -profile=moon`;
-    match((await runCommand("/bin/bash", ["-c", script])).stdout, expected);
-  }
-});
+testOurs(
+  "e2e: an agent adds syslog priorities to its lines only if JOURNAL_STREAM is its own output",
+  async (ours) => {
+    for (const [fd, expected] of [[1, /^<3>==> Unknown profile/], [2, /^==> Unknown profile/]] as const) {
+      const script = `JOURNAL_STREAM=$(stat -L -c %d:%i /proc/$$/fd/${fd}) ${ours} agent -profile=moon`;
+      match((await runCommand("/bin/bash", ["-c", script])).stdout, expected);
+    }
+  },
+);
 
 testOurs(
   "e2e: if its output pipe is closed, a command exits with 141, as after SIGPIPE",
@@ -199,7 +202,7 @@ testOurs(
 );
 
 testOurs(
-  "e2e: SIGINT leaves gracefully with 0, SIGTERM ends at once with 1",
+  "e2e: an agent leaves gracefully and exits with 0 on SIGINT, and exits with 1 on SIGTERM",
   (ours) =>
     withAgents(async (start) => {
       const polite = await start({ binary: ours, name: "polite", host: "127.0.71.11" });
@@ -211,7 +214,7 @@ testOurs(
     }),
 );
 
-testOurs("e2e: a SIGHUP during the start does not end the agent", async (ours) => {
+testOurs("e2e: a SIGHUP during startup does not kill the agent", async (ours) => {
   const agent = new RunningChild(ours, ["agent", "-bind=127.0.71.13", "-rpc-addr=127.0.71.13:7373"], "/tmp");
   // The first line appears long before the agent runs.
   ok(await agent.until("Starting Serf agent..."));

@@ -18,7 +18,7 @@ async function get(host: string, path: string): Promise<{ status: number; text: 
 }
 
 testOurs(
-  "e2e: a reload without the file keeps the token and the handlers",
+  "e2e: a reload keeps the token and the handlers if their config file was deleted",
   (ours) =>
     withDirectory((directory) =>
       withAgents(async (start) => {
@@ -46,7 +46,7 @@ testOurs(
 );
 
 testOurs(
-  "e2e: status, doctor and the metrics tell when encryption is not enforced",
+  "e2e: status, doctor and the metrics show when encryption is not enforced",
   (ours) =>
     withDirectory((directory) =>
       withAgents(async (start) => {

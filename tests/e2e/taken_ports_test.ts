@@ -24,7 +24,7 @@ async function startAgent(sandbox: Sandbox, flags: string): Promise<void> {
   ok(await agent.until(RUNNING), agent.stdout);
 }
 
-testIpv6Only("an agent does not start on a port whose IPv4 side is taken", async (sandbox) => {
+testIpv6Only("an agent does not start on a port that is in use for IPv4", async (sandbox) => {
   const services = ["-rpc-addr=0.0.0.0:7373", "-http-addr=0.0.0.0:7380", "-dns-addr=0.0.0.0:8600"];
   await startAgent(sandbox, `-bind=127.0.0.1:7946 ${services.join(" ")}`);
   for (const flag of [...services, "-bind=0.0.0.0:7946", "-bind=[::]:7946"]) {
@@ -37,7 +37,7 @@ testIpv6Only("an agent does not start on a port whose IPv4 side is taken", async
   await startAgent(sandbox, services.join(" ").replaceAll("0.0.0.0", "[::]"));
 });
 
-testIpv6Only("a member does not start on a port whose IPv4 side is taken", async (sandbox) => {
+testIpv6Only("a member does not start on a port that is in use for IPv4", async (sandbox) => {
   await using program = await MemberProgram.bundle();
   await startAgent(sandbox, "-bind=127.0.0.1:7946");
   const udp = `Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 7947 }).receive()`;

@@ -17,7 +17,7 @@ async function limitTasks({ pid }: RunningAgent, limit: number): Promise<void> {
 
 function testAgent(name: string, host: string, test: (agent: RunningAgent, serf) => Promise<void>): void {
   Deno.test({
-    name: `e2e: at its limit of tasks, ${name}`,
+    name: `e2e: at its task limit, ${name}`,
     ignore: OURS === undefined || Deno.uid() !== 0,
     fn: async () => {
       const directory = await Deno.makeTempDir();

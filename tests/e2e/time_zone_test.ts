@@ -46,7 +46,7 @@ async function checkLogTime(sandbox: Sandbox, setup: string, dateZone?: string):
   ok(before <= logged && logged <= after, `${setup}\n${text}`);
 }
 
-testZones("the log has the time zone of a file, or of a rule in TZ", async (sandbox) => {
+testZones("log timestamps use the time zone from a zone file, or from a rule in TZ", async (sandbox) => {
   const utc = "/usr/share/zoneinfo/UTC";
   await checkLogTime(sandbox, "cp zone /etc/localtime");
   // A container engine follows the link, so the name of the mounted file is still UTC.

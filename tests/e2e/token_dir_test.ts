@@ -55,7 +55,7 @@ function testHost(name: string, run: (host: Host) => Promise<void>): void {
   });
 }
 
-testHost("the modes of the files decide who may do what", async (host) => {
+testHost("the permissions of the token files determine each user's role", async (host) => {
   await host.start(`umask 077; ${AGENT} -event-handler='query:mark=${THEIRS} tags -set by=handler'`);
   equal(
     await host.run("cd /run/serf; stat -c '%a %g' admin.token write/token address"),
@@ -145,7 +145,7 @@ testHost(
 );
 
 testHost(
-  "serf ui and the library get the new token after a restart, and serf ui lends it to nobody",
+  "serf ui and the library get the new token after a restart, and serf ui does not use it for anonymous requests",
   async (host) => {
     const post = (port: number, token: string) =>
       `curl -fsS -H 'Authorization: Bearer ${token}' -H 'Content-Type: application/json' -d '{"name":"x"}' 127.0.0.1:${port}/v1/events`;

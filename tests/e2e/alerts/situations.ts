@@ -38,7 +38,7 @@ export const FAULTS: readonly Situation[] = [
     },
   },
   {
-    name: "a host fails 8 times in 12 minutes, and each time takes the others for failed",
+    name: "a host fails 8 times in 12 minutes, and each time declares the others failed",
     alerts: ["SerfMemberFlaps c"],
     async play(cluster) {
       await cluster.start();
@@ -105,7 +105,7 @@ export const FAULTS: readonly Situation[] = [
     },
   },
   {
-    name: "no host is the primary, although each check may fail",
+    name: "no host is the primary, although each host's check is allowed to fail",
     alerts: ["SerfServiceDown"],
     async play(cluster) {
       await cluster.start({ checks: [{ ...CHECKED.checks[0], may_fail: true }] });
