@@ -19,7 +19,7 @@ const ALONE_MS = 130_000;
 const CLOCK_S = 3 * 3_600;
 
 testFaults(
-  "faults: accidents",
+  "faults: the doctor diagnoses common operational accidents",
   29,
   async (cluster, step) => {
     const { lab } = cluster;
@@ -28,14 +28,14 @@ testFaults(
     await startOthers(cluster);
     const beginMs = performance.now();
 
-    await step("a firewall that passes only replies", async () => {
+    await step("it finds a firewall that allows only replies", async () => {
       const input = "meta l4proto { tcp, udp } th dport 7946 ct state new";
       await using _firewall = await Firewall.drop(lab, cluster.hostOf("o03"), { input });
       const [finding] = await doctor.finds(HEALTHY, ["tcp-inbound-blocked o03"]);
       match(finding!.text, /only replies/);
     });
 
-    await step("a clock that is hours off", async () => {
+    await step("it finds a clock that is hours off", async () => {
       const time = new FakeTime(`${cluster.directory}/time`);
       time.setOffset(CLOCK_S);
       await cluster.agent("o05").leave();
@@ -47,7 +47,7 @@ testFaults(
       time.forget(pid);
     });
 
-    await step("agents with and without a history file that crash again and again", async () => {
+    await step("it finds agents that keep crashing, with or without a history file", async () => {
       const history = { args: [`-history=${cluster.directory}/o02.history`] };
       await cluster.agent("o02").leave();
       await cluster.start(["o02"], history);
@@ -64,7 +64,7 @@ testFaults(
       for (const { text } of findings) match(text, /3 times/);
     });
 
-    await step("round trips of 600 ms to one host", async () => {
+    await step("it finds a host with round trips of 600 ms", async () => {
       const host = cluster.hostOf("o01");
       lab.setAll({ delayMs: 300 }, (from, to) => from === host || to === host);
       // Coordinates follow within half a minute.
@@ -76,7 +76,7 @@ testFaults(
       match(finding!.text, /probe timeout of the `lan` profile is 500 ms/);
     });
 
-    await step("two clusters that are merged by accident", async () => {
+    await step("it finds two clusters that were merged by accident", async () => {
       await sleep(Math.max(0, beginMs + ALONE_MS - performance.now()));
       const address = lab.addressOf(cluster.hostOf("o01"));
       deepEqual(await cluster.agent("o08").client.join([address], false), 1);

@@ -41,7 +41,7 @@ const KILLED = "o06";
 const VANISHED = ["o05", "o06"] as const;
 
 testFaults(
-  "faults: the death watch reports ended processes, and no running member",
+  "faults: the death watch reports processes that exited, and no running member",
   6,
   runSteps,
   CAN_FILTER,
@@ -119,7 +119,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
     await cluster.agree();
   });
 
-  await step("a process ends, and then its host loses the network: all others report it", async () => {
+  await step("a process exits, and then its host loses the network: all others report it", async () => {
     const [name] = VANISHED;
     await onlyFailure(cluster, name, async () => {
       await cluster.kill(name);
@@ -127,7 +127,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
     });
   });
 
-  await step("a process ends on a host that no longer receives packets: all others report it", async () => {
+  await step("a process exits on a host that no longer receives packets: all others report it", async () => {
     const [, name] = VANISHED;
     const isCut = (_: number, to: number) => to === cluster.hostOf(name);
     await onlyFailure(cluster, name, async () => {

@@ -118,9 +118,12 @@ testFaults(
     await Promise.all(MEMBERS.slice(1).map((name) => launch(cluster, name, "join")));
     await cluster.agree();
 
-    await step("an event that was sent during a cut does not follow a newer one", () => newestWins(cluster));
+    await step(
+      "an event that was sent during a partition does not arrive after a newer one",
+      () => newestWins(cluster),
+    );
 
-    await step("100 events at once, 2000 at once, and 200 a second", async () => {
+    await step("events arrive in order in bursts of 100 and 2000, and at 200 a second", async () => {
       const few = series("few", 100);
       const many = series("many", 2_000);
       const steady = series("steady", 600);
@@ -132,7 +135,7 @@ testFaults(
       await arriveInOrder(cluster, steady);
     });
 
-    await step("a member is paused during 1000 events", async () => {
+    await step("a member that is paused during 1000 events gets them all in order", async () => {
       const names = series("paused", 1_000);
       cluster.agent(VICTIM).signal("SIGSTOP");
       await sendAtOnce(cluster, "o04", names).then(() => sleep(CUT_MS))
@@ -140,17 +143,23 @@ testFaults(
       await arriveInOrder(cluster, names);
     });
 
-    await step("all members send at once while 10 % of the packets are lost", async () => {
+    await step("all events arrive when all members send at once with 10 % packet loss", async () => {
       lab.setAll({ lossRatio: 0.1 });
       await Promise.all(MEMBERS.map((sender) => sendAtOnce(cluster, sender, series(sender, 150))));
       await arrivals(cluster, MEMBERS.flatMap((sender) => series(sender, 150)));
     });
 
-    await step("the two sides of a partition send 700 and 5 events", () => partition(cluster));
+    await step(
+      "events from both sides of a partition arrive in order after it heals",
+      () => partition(cluster),
+    );
 
-    await step("a member with a snapshot and a join restarts three times", () => restarts(cluster));
+    await step(
+      "a member with a snapshot handles each event once across three restarts",
+      () => restarts(cluster),
+    );
 
-    await step("two members send the same name and payload at the same Lamport time", async () => {
+    await step("identical events from two members both arrive, even with the same Lamport time", async () => {
       await cluster.spread(["o01"], MEMBERS);
       lab.setAll({ delayMs: 200 });
       await Promise.all(["o01", "o02"].map((sender) => cluster.agent(sender).event("twin")));
@@ -159,17 +168,20 @@ testFaults(
       }
     });
 
-    await step("a sender is killed, and another is stopped, as soon as they have answered", async () => {
-      const killed = series("killed", 8);
-      const stopped = series("stopped", 500);
-      for (const name of killed) await cluster.agent("o06").event(name);
-      await cluster.kill("o06");
-      await sendAtOnce(cluster, "o05", stopped);
-      await cluster.agent("o05").stop("SIGTERM");
-      cluster.agents.delete("o05");
-      await arrivals(cluster, killed);
-      await arriveInOrder(cluster, stopped);
-    });
+    await step(
+      "acknowledged events arrive even if their sender is killed or stopped right away",
+      async () => {
+        const killed = series("killed", 8);
+        const stopped = series("stopped", 500);
+        for (const name of killed) await cluster.agent("o06").event(name);
+        await cluster.kill("o06");
+        await sendAtOnce(cluster, "o05", stopped);
+        await cluster.agent("o05").stop("SIGTERM");
+        cluster.agents.delete("o05");
+        await arrivals(cluster, killed);
+        await arriveInOrder(cluster, stopped);
+      },
+    );
   },
   true,
   MEMBERS,

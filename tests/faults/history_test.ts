@@ -8,7 +8,7 @@ const LEFT = ["o01", "o03", "o05"];
 const RIGHT = ["o02", "o04", "o06"];
 const MEMBERS = [...LEFT, ...RIGHT].sort();
 
-testFaults("faults: history", 31, runSteps, true, MEMBERS);
+testFaults("faults: serf history describes a network partition", 31, runSteps, true, MEMBERS);
 
 async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   const { lab } = cluster;
@@ -19,21 +19,24 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   });
   await cluster.agree();
 
-  await step("a partition of 3 and 3 that has healed is one split with both sides", async () => {
-    const isLeft = (host: number) => LEFT.includes(MEMBERS[host - 1]!);
-    lab.setAll({ lossRatio: 1 }, (from, to) => isLeft(from) !== isLeft(to));
-    for (const side of [LEFT, RIGHT]) {
-      await cluster.agree(undefined, side, (name) => side.includes(name) ? "alive" : "failed");
-    }
-    match(await doctor.ask("o01", "history"), / failed, or a network partition cut them off\./);
-    lab.setAll({});
-    await cluster.agree();
-    for (const asker of ["o03", "o06"]) {
-      const text = await doctor.ask(asker, "history");
-      const { splits }: ClusterHistory = JSON.parse(await doctor.ask(asker, "history", "-format=json"));
-      deepEqual(splits?.map(({ sides }) => sides), [[LEFT, RIGHT]], text);
-      match(text, /was split for .*: o01, o03 and o05 were on one side, o02, o04 and o06 on the other\./);
-      deepEqual(text.match(/failed|returned/g), null, text);
-    }
-  });
+  await step(
+    "a healed partition is shown as a single split, with the three members of each side",
+    async () => {
+      const isLeft = (host: number) => LEFT.includes(MEMBERS[host - 1]!);
+      lab.setAll({ lossRatio: 1 }, (from, to) => isLeft(from) !== isLeft(to));
+      for (const side of [LEFT, RIGHT]) {
+        await cluster.agree(undefined, side, (name) => side.includes(name) ? "alive" : "failed");
+      }
+      match(await doctor.ask("o01", "history"), / failed, or a network partition cut them off\./);
+      lab.setAll({});
+      await cluster.agree();
+      for (const asker of ["o03", "o06"]) {
+        const text = await doctor.ask(asker, "history");
+        const { splits }: ClusterHistory = JSON.parse(await doctor.ask(asker, "history", "-format=json"));
+        deepEqual(splits?.map(({ sides }) => sides), [[LEFT, RIGHT]], text);
+        match(text, /was split for .*: o01, o03 and o05 were on one side, o02, o04 and o06 on the other\./);
+        deepEqual(text.match(/failed|returned/g), null, text);
+      }
+    },
+  );
 }

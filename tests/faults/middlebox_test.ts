@@ -8,7 +8,7 @@ import { AGREE_MS, type FaultCluster, type Step, testFaults } from "../lab/fault
 const MEMBERS = ["o01", "o02", "o03", "o04"];
 const BEHIND = "o03";
 
-testFaults("faults: forwarders and tunnels", 11, runSteps, CAN_FILTER, MEMBERS);
+testFaults("faults: agents work behind port forwarders and tunnels", 11, runSteps, CAN_FILTER, MEMBERS);
 
 async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   const { lab } = cluster;
@@ -17,7 +17,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   await cluster.start();
   await cluster.agree();
 
-  await step("a forwarder is away for 3 s: its member is not declared failed", async () => {
+  await step("a forwarder is down for 3 s: its member is not declared failed", async () => {
     for (const name of MEMBERS) {
       await eventually(
         "idle streams",
@@ -38,7 +38,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   });
 
   await step(
-    "a tunnel drops fragments: the doctor names a packet size with which nothing is lost",
+    "a tunnel drops fragments: the doctor suggests a packet size that avoids the loss",
     async () => {
       // An MTU of 1280 leaves 1260 bytes for the header and the payload of UDP.
       await using tunnel = await Firewall.drop(lab, host, { input: "udp length > 1260" });

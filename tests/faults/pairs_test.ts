@@ -11,7 +11,7 @@ const HEALTHY = "o04";
 const MEASURE_MS = 15_000;
 
 testFaults(
-  "faults: pairs",
+  "faults: the doctor finds two simultaneous faults",
   31,
   async (cluster, step) => {
     const { lab } = cluster;
@@ -20,13 +20,13 @@ testFaults(
       Firewall.drop(lab, cluster.hostOf(name), matches);
     await cluster.start(MEMBERS);
 
-    await step("a killed agent, and a host that accepts no connections", async () => {
+    await step("it finds a killed agent, and a host that accepts no connections", async () => {
       await using _firewall = await drop("o03", { input: "tcp dport 7946" });
       await cluster.kill("o05");
       await doctor.finds(HEALTHY, ["process-ended o05", "tcp-inbound-blocked o03"]);
     });
 
-    await step("a slow network, and another such host", async () => {
+    await step("it finds a slow network, and a host that accepts no connections", async () => {
       lab.setAll({ delayMs: 350 });
       await using _firewall = await drop("o01", { input: "tcp dport 7946" });
       await sleep(MEASURE_MS);
@@ -34,7 +34,7 @@ testFaults(
     });
 
     // The last one, because its pause is reported for ten minutes.
-    await step("a stopped process, and a host that cannot send over UDP", async () => {
+    await step("it finds a stopped process, and a host that cannot send over UDP", async () => {
       await using _firewall = await drop("o02", { output: "udp dport 7946" });
       cluster.agent("o06").signal("SIGSTOP");
       await doctor.finds(HEALTHY, ["udp-outbound-blocked o02", "process-stuck o06"])

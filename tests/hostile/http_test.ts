@@ -82,7 +82,7 @@ async function gather(agent: RunningAgent, count: number, beginning: string): Pr
   return crowd;
 }
 
-testAttack("endless headers and bodies", "127.0.72.2", async ({ spec: { host } }) => {
+testAttack("an agent survives endless headers and bodies", "127.0.72.2", async ({ spec: { host } }) => {
   const head = `HTTP/1.1\r\nHost: ${host}\r\nContent-Type: application/json\r\nContent-Length: 999999999\r\n`;
   const endless = [`GET /healthz ${head}X: `, `POST /v1/events ${head}\r\n`, `GET /v1/members ${head}\r\n`];
   await Promise.all(Array.from({ length: 30 }, (_, i) => {
@@ -92,13 +92,13 @@ testAttack("endless headers and bodies", "127.0.72.2", async ({ spec: { host } }
   }));
 });
 
-testAttack("3000 connections without a request, or with a part of one", "127.0.72.3", async (agent) => {
+testAttack("an agent survives 3000 connections with no complete request", "127.0.72.3", async (agent) => {
   for (const beginning of ["", "GET /v1/events HTTP/1.1\r\nHost: "]) {
     (await gather(agent, 1_500, beginning)).forEach(close);
   }
 });
 
-testAttack("1000 event streams that read nothing", "127.0.72.4", async (agent) => {
+testAttack("an agent survives 1000 event streams that nobody reads", "127.0.72.4", async (agent) => {
   const { host } = agent.spec;
   const crowd = await gather(agent, 1_000, `GET /v1/events HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
   const body = JSON.stringify({ name: "x", payload: btoa("x".repeat(400)), coalesce: false });
@@ -110,30 +110,34 @@ testAttack("1000 event streams that read nothing", "127.0.72.4", async (agent) =
   crowd.forEach(close);
 });
 
-testAttack("a hundred clients that request 4000 members again and again", "127.0.72.5", async (agent) => {
-  const { host } = agent.spec;
-  const responder = await startResponder();
-  await injectMembers(host, 4_000, responder.port);
-  using client = clientWithoutPool();
-  let isOver = false;
-  let answers = 0;
-  const clients = Array.from({ length: 100 }, async () => {
-    while (!isOver) {
-      const startMs = performance.now();
-      try {
-        const text = await (await fetch(`http://${host}:${PORT}/v1/report`, { client })).text();
-        if (text.length > 500_000) answers++;
-      } catch (error) {
-        // The reports are made in turns. On a slow machine, the last ones in the queue reach the agent's time limit.
-        if (performance.now() - startMs < ANSWER_MS_MAX) throw error;
+testAttack(
+  "an agent survives 100 clients that keep requesting a report on 4000 members",
+  "127.0.72.5",
+  async (agent) => {
+    const { host } = agent.spec;
+    const responder = await startResponder();
+    await injectMembers(host, 4_000, responder.port);
+    using client = clientWithoutPool();
+    let isOver = false;
+    let answers = 0;
+    const clients = Array.from({ length: 100 }, async () => {
+      while (!isOver) {
+        const startMs = performance.now();
+        try {
+          const text = await (await fetch(`http://${host}:${PORT}/v1/report`, { client })).text();
+          if (text.length > 500_000) answers++;
+        } catch (error) {
+          // The reports are made in turns. On a slow machine, the last ones in the queue reach the agent's time limit.
+          if (performance.now() - startMs < ANSWER_MS_MAX) throw error;
+        }
       }
-    }
-  });
-  await sleep(10_000);
-  isOver = true;
-  await Promise.all(clients);
-  responder.close();
-  const metrics = await (await fetch(`http://${host}:${PORT}/metrics`, { client })).text();
-  console.log(`${answers} answers; ${metrics.match(/^serf_(round|probe|health).*$/gm)!.join("; ")}`);
-  ok(answers > 100, `${answers} answers`);
-});
+    });
+    await sleep(10_000);
+    isOver = true;
+    await Promise.all(clients);
+    responder.close();
+    const metrics = await (await fetch(`http://${host}:${PORT}/metrics`, { client })).text();
+    console.log(`${answers} answers; ${metrics.match(/^serf_(round|probe|health).*$/gm)!.join("; ")}`);
+    ok(answers > 100, `${answers} answers`);
+  },
+);

@@ -39,7 +39,7 @@ const BLOCKED: readonly [member: string, rules: Record<string, string>, codes: F
 const lasting = new Set<string>();
 
 testFaults(
-  "faults: doctor",
+  "faults: the doctor diagnoses network, configuration and process faults",
   13,
   runSteps,
   CAN_FILTER && CAN_MOUNT,
@@ -71,14 +71,14 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
 
   for (const [name, rules, codes] of BLOCKED) {
     const [[hook, match]] = Object.entries(rules) as [[string, string]];
-    await step(`${name} drops ${hook} ${match}`, async () => {
+    await step(`it finds that the firewall on ${name} drops ${hook} ${match}`, async () => {
       await using _firewall = await Firewall.drop(lab, cluster.hostOf(name), rules);
       const expected = codes.map((code) => `${code} ${name}`);
       await finds(cluster, `${hook} ${match}`, { [HEALTHY]: expected, [name]: expected });
     });
   }
 
-  await step("a partition: each side names the other one", async () => {
+  await step("on each side of a partition, it names the members of the other side", async () => {
     const left = ["o01", "o02", "o03", HEALTHY];
     const right = MEMBERS.filter((name) => !left.includes(name));
     const isLeft = (host: number) => left.includes(MEMBERS[host - 1]!);
@@ -90,7 +90,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   });
   await cluster.agree();
 
-  await step("an isolated member, which then misses a change of the key", async () => {
+  await step("it finds an isolated member, and then that the member missed a key rotation", async () => {
     const host = cluster.hostOf("o06");
     lab.setAll({ lossRatio: 1 }, (from, to) => from === host || to === host);
     await finds(cluster, "isolated", { [HEALTHY]: ["host-unreachable o06"], o06: ["isolated o06"] });
@@ -113,7 +113,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   });
   await restart("o06", `-encrypt=${NEW_KEY}`);
 
-  await step("a wrong key, and none", async () => {
+  await step("it finds a member with the wrong key, or with no key", async () => {
     await restart("o07", `-encrypt=${OTHER_KEY}`);
     await finds(cluster, "wrong key", { [HEALTHY]: ["key-wrong o07"], o07: ["key-wrong o07"] });
     await restart("o07");
@@ -121,7 +121,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   });
   await restart("o07", `-encrypt=${NEW_KEY}`);
 
-  await step("wrong advertised addresses", async () => {
+  await step("it finds an advertised address that is unreachable or belongs to another member", async () => {
     const faults: [string, number, FindingCode][] = [
       ["o08", UNUSED_HOST, "address-unreachable"],
       ["o09", cluster.hostOf("o02"), "address-taken"],
@@ -133,7 +133,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
     }
   });
 
-  await step("a process that is stopped now and then", async () => {
+  await step("it finds a process that is paused repeatedly", async () => {
     // The agent measures each pause up to a second too short, because it measures from the next timer. The doctor
     // reports pauses of three seconds in total.
     for (let i = 0; i < 3; i++) {
@@ -146,28 +146,31 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
     await finds(cluster, "pauses", { [HEALTHY]: ["process-paused o05"], o05: ["process-paused o05"] });
   });
 
-  await step("a process with too little CPU time", async () => {
+  await step("it finds a process that gets too little CPU time", async () => {
     await starve(cluster.agent("o06"));
     lasting.add("process-paused o06");
     await finds(cluster, "starved", { [HEALTHY]: ["process-paused o06"], o06: ["process-paused o06"] });
   });
 
-  await step("two hosts with one name", async () => {
+  await step("it finds two hosts with the same name", async () => {
     await cluster.launch("o09", { args: [`-encrypt=${NEW_KEY}`, "-node=o03"] });
     lasting.add("name-conflict o03");
     await finds(cluster, "one name", { [HEALTHY]: ["name-conflict o03"], o03: ["name-conflict o03"] });
   });
 
-  await step("handlers that fail and hang, and a full disk", () => troubleOnHost(cluster, "o07"));
+  await step(
+    "it finds a failing handler, a hanging handler and a full disk",
+    () => troubleOnHost(cluster, "o07"),
+  );
 
-  await step("an agent that reaches no member after its start", async () => {
+  await step("it finds an agent that cannot join any member at startup", async () => {
     const host = cluster.hostOf("o08");
     lab.setAll({ lossRatio: 1 }, (from, to) => from === host || to === host);
     await cluster.launch("o08", { args: [`-encrypt=${NEW_KEY}`] });
     await finds(cluster, "no join", { o08: ["join-failed o08"] });
   });
 
-  await step("more events than gossip can spread", async () => {
+  await step("it names a sender of more events than gossip can spread", async () => {
     await Promise.all(Array.from({ length: EVENTS }, (_, i) => cluster.agent("o01").event(`burst-${i}`)));
     const { findings } = await diagnose(cluster, "o01");
     const long = findings.find(({ code, members }) => code === "queue-long" && members.includes("o01"));

@@ -29,14 +29,18 @@ function test(name: string, binaries, run) {
 
 const ours = (count: number) => Array(count).fill(OURS);
 
-test("ten targets that reach only the leader by TCP all get them", ours(11), async (hosts, rollOut) => {
-  for (let host = 1; host <= 10; host++) {
-    await hosts.filter(host, `ip saddr != ${hosts.addressOf(0)} iifname eth0 tcp dport 7946 drop`);
-  }
-  // With a limited link, the transfer lasts long enough for each target to try the others.
-  await hosts.limit(0, "rate 100mbit burst 128kb latency 50ms");
-  match(await rollOut(10), /to 10 hosts: done after[^]*^Done: 10 ok/m);
-});
+test(
+  "ten targets get the files even if they can connect only to the leader",
+  ours(11),
+  async (hosts, rollOut) => {
+    for (let host = 1; host <= 10; host++) {
+      await hosts.filter(host, `ip saddr != ${hosts.addressOf(0)} iifname eth0 tcp dport 7946 drop`);
+    }
+    // With a limited link, the transfer lasts long enough for each target to try the others.
+    await hosts.limit(0, "rate 100mbit burst 128kb latency 50ms");
+    match(await rollOut(10), /to 10 hosts: done after[^]*^Done: 10 ok/m);
+  },
+);
 
 test(
   "a target with a slow link and a long queue gets each byte once, and nobody is suspected",
@@ -60,7 +64,7 @@ test("a leader with a slow link is not suspected", ours(4), async (hosts, rollOu
 });
 
 test(
-  "a leader that accepts no connection is named with its address and the error",
+  "if the leader accepts no connections, the rollout prints its address and the error",
   ours(3),
   async (hosts, rollOut) => {
     const errors = { drop: "i/o timeout", "reject with tcp reset": "connect: connection refused" };
@@ -78,7 +82,7 @@ test(
 );
 
 test(
-  "a target that cannot connect to the leader gets them from another one",
+  "a target that cannot connect to the leader gets the files from another target",
   ours(3),
   async (hosts, rollOut) => {
     await hosts.filter(0, `ip saddr ${hosts.addressOf(1)} tcp dport 7946 drop`);
@@ -86,12 +90,12 @@ test(
   },
 );
 
-test("agents of 1.5.0 fetch from ours", [OURS, OLDER], async (_, rollOut) => {
+test("1.5.0 agents fetch files from current agents", [OURS, OLDER], async (_, rollOut) => {
   match(await rollOut(10), /^Done: 1 ok/m);
 });
 
 test(
-  "ours fetch from agents of 1.5.0, and from a mix of both",
+  "current agents fetch files in a mixed cluster whose leader runs 1.5.0",
   [OLDER, OURS, OLDER, OURS],
   async (hosts, rollOut) => {
     match(await rollOut(10), /^Done: 3 ok/m);
