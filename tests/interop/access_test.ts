@@ -24,7 +24,7 @@ const COMMANDS: readonly (readonly string[])[] = [
 ];
 
 testBoth(
-  "interop: HashiCorp's commands end with an error if the token's role does not allow them",
+  "interop: HashiCorp's commands exit with an error if the token's role does not allow them",
   (ours, theirs) =>
     withAgents(async (start) => {
       const config = await Deno.makeTempFile({ suffix: ".json" });

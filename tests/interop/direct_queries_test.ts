@@ -7,12 +7,12 @@ import { checkMarkBesideOlder } from "../support/mark_beside_older.ts";
 import { testMixed } from "../support/mixed_cluster.ts";
 
 testBoth(
-  "interop: members know who is modern, through HashiCorp's agent, a rollback and an upgrade",
+  "interop: members detect who supports direct queries via HashiCorp's agent, even after a downgrade and an upgrade",
   (ours, theirs) => withPeers((start) => checkMarkBesideOlder(ours, theirs, start)),
 );
 
 testMixed(
-  "interop: long queries and responses arrive, or the asker is told",
+  "interop: long queries and responses arrive, or their loss is reported to the sender of the query",
   { network: "127.0.84" },
   async (cluster, directory) => {
     await Deno.writeTextFile(`${directory}/limits.json`, JSON.stringify({ query_size_limit: 8_192 }));

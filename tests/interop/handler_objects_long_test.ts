@@ -67,7 +67,7 @@ testOurs("handlers: with `once`, one member handles each join, each event and ea
   await Deno.remove(directory, { recursive: true });
 });
 
-testOurs("handlers: a timeout that a reload has set ends all processes of a handler", async (ours) => {
+testOurs("handlers: a timeout that was set by a reload kills all of a handler's processes", async (ours) => {
   const directory = await Deno.makeTempDir();
   const config = `${directory}/c.json`;
   const log = `${directory}/log`;

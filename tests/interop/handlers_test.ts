@@ -212,7 +212,7 @@ testBoth(
 );
 
 testBoth(
-  "handlers: a running script continues when its agent ends",
+  "handlers: a running script continues when its agent exits",
   async (ours, theirs) => {
     const directory = await Deno.makeTempDir();
     for (const [index, binary] of [theirs, ours].entries()) {

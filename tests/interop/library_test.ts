@@ -73,25 +73,28 @@ for (
     KEY,
   ]] as const
 ) {
-  testBoth(`a member in a program beside both agents, ${what}`, (ours, theirs) =>
-    withPeers(async (start) => {
-      const first = await start(specOf(ours, "ours", "127.0.61.1", args));
-      const second = await start(specOf(theirs, "theirs", "127.0.61.2", args));
-      await commandAt(ours, first, "join", "127.0.61.2");
-      const member = await Member.start({
-        name: "program",
-        bind: "127.0.61.3:0",
-        join: ["127.0.61.2"],
-        tags: { role: "api" },
-        encryptKey,
-      });
-      try {
-        await eventually("three members", PATIENCE_MS, async () => (await member.members()).length === 3);
-        await checkMember(member, ours, first, second);
-      } finally {
-        member.close();
-      }
-    }));
+  testBoth(
+    `a library member works in a cluster with our agent and HashiCorp's, ${what}`,
+    (ours, theirs) =>
+      withPeers(async (start) => {
+        const first = await start(specOf(ours, "ours", "127.0.61.1", args));
+        const second = await start(specOf(theirs, "theirs", "127.0.61.2", args));
+        await commandAt(ours, first, "join", "127.0.61.2");
+        const member = await Member.start({
+          name: "program",
+          bind: "127.0.61.3:0",
+          join: ["127.0.61.2"],
+          tags: { role: "api" },
+          encryptKey,
+        });
+        try {
+          await eventually("three members", PATIENCE_MS, async () => (await member.members()).length === 3);
+          await checkMember(member, ours, first, second);
+        } finally {
+          member.close();
+        }
+      }),
+  );
 }
 
 async function checkMember(member: Member, ours: string, first: RunningAgent, second: RunningAgent) {
@@ -120,7 +123,7 @@ async function checkMember(member: Member, ours: string, first: RunningAgent, se
 }
 
 testBoth(
-  "a client has the same methods with both agents, and continues after their restart",
+  "a client works with our agent and HashiCorp's, and reconnects after they restart",
   (ours, theirs) =>
     withPeers(async (start) => {
       const config = await Deno.makeTempFile({ suffix: ".json" });

@@ -41,7 +41,7 @@ async function commandsTell(cluster: MixedCluster, from: string, to: string): Pr
 }
 
 testMixed(
-  "interop: the commands event and monitor of each program work with the agents of the other",
+  "interop: each program's event and monitor commands work with the agents of the other",
   { network: "127.0.52" },
   async (cluster) => {
     await cluster.form(["h2", "h3", "o2", "o3"]);

@@ -9,13 +9,13 @@ import { testParity } from "./parity/register.ts";
 
 for (const [what, compare] of TIMED) {
   testParity(
-    `parity: both programs do the same in time: ${what}`,
+    `parity: both programs have the same timing-dependent behavior: ${what}`,
     (programs) => compare(programs, ON_PURPOSE),
   );
 }
 
 testParity(
-  "parity: both agents end in the same way if a leave exceeds its time limit",
+  "parity: both agents exit in the same way if a leave exceeds its time limit",
   async (programs) => {
     // With the profile wan, HashiCorp's agent needs more than the three seconds. Ours gossips a leave at once, and so
     // sometimes ends in time. With slower gossip, it never does.

@@ -26,7 +26,7 @@ function comparable(lines: string[]): string[] {
 }
 
 testBoth(
-  "parity: monitor prints the same as HashiCorp's, and ends in the same way",
+  "parity: monitor prints the same as HashiCorp's, and exits in the same way",
   (ours, theirs) =>
     withAgents(async (start) => {
       const begin = (name: string, host: string, ...args: string[]) =>

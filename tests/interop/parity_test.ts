@@ -45,7 +45,7 @@ for (const [what, , compare] of COMMANDS) {
   testParity(`parity: commands print the same as HashiCorp's: ${what}`, compare);
 }
 
-testParity("parity: the command leave of each program ends the agents of both programs", compareLeave);
+testParity("parity: each program's leave command stops the agents of both programs", compareLeave);
 
 Deno.test("parity: at least 150 command lines and 40 starts are compared", () => {
   const commandLines = COMMANDS.reduce((sum, [, lineCount]) => sum + lineCount, 0);

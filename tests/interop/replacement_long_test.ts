@@ -64,7 +64,7 @@ async function replaceServer(
 }
 
 testBoth(
-  "handlers: a server replaces another, and the files of both programs are right, 20 times",
+  "handlers: when a server replaces another, the scripts of both programs list only the new one, in 20 clusters",
   async (ours, theirs) => {
     const directory = await Deno.makeTempDir();
     await Deno.writeTextFile(`${directory}/add.sh`, ADD);

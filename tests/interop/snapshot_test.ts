@@ -77,11 +77,11 @@ async function inherits(first: string, second: string, stays: string, block: num
   );
 }
 
-testBoth("snapshot interop: this agent continues with HashiCorp's snapshot", (ours, theirs) => {
+testBoth("snapshot interop: this agent resumes from HashiCorp's snapshot", (ours, theirs) => {
   return inherits(theirs, ours, theirs, 1);
 });
 
-testBoth("snapshot interop: HashiCorp's agent continues with this agent's snapshot", (ours, theirs) => {
+testBoth("snapshot interop: HashiCorp's agent resumes from this agent's snapshot", (ours, theirs) => {
   return inherits(ours, theirs, theirs, 2);
 });
 

@@ -45,7 +45,7 @@ async function retriesOnlyFailed(joiner: string, seeds: string, block: number) {
 }
 
 testBoth(
-  "-join: only a failed seed is retried, by either program and with either kind of seed",
+  "-join: a seed is retried only if it failed, in every combination of the two programs",
   async (ours, theirs) => {
     const pairs = [[ours, ours], [ours, theirs], [theirs, ours], [theirs, theirs]];
     await Promise.all(pairs.map(([joiner, seeds], index) => retriesOnlyFailed(joiner, seeds, index + 1)));
