@@ -15,7 +15,9 @@ Deno.test({
       await installArchive(folder, `${BUN}@1.5.0`);
       const bun = `${folder}/node_modules/${BUN}/bin/bun`;
       await t.step("import and require give the same classes", () => testSameClasses(folder, bun));
-      await t.step("a test network has a partition", async () => void await run(folder, bun, "partition.js"));
-      await t.step("all calls work, with members and clients", () => testApi(folder, "calls", [[bun]]));
+      await t.step("the example that partitions a test network runs", async () =>
+        void await run(folder, bun, "partition.js"));
+      await t.step("all calls work, with members and clients", () =>
+        testApi(folder, "calls", [[bun]]));
     }),
 });

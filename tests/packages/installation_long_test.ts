@@ -64,7 +64,7 @@ const PLANTED = `
   echo "script-shell=$PWD/deno" > .npmrc
   echo 'no JSON' > deno.json`;
 
-Deno.test("npm's archive runs without an installed Deno, and the working directory does not decide what runs", () =>
+Deno.test("npm's archive runs without an installed Deno, and never runs programs planted in the working directory", () =>
   inFolder(async (prefix) => {
     await shell(prefix, `npm pack '${ROOT}'; npm install --global --ignore-scripts --prefix="$PWD" ./*.tgz`);
     await shell(prefix, 'mkdir path; for name in node npx sh; do ln -s "$(command -v $name)" path/; done');
@@ -85,7 +85,7 @@ Deno.test("npm's archive runs without an installed Deno, and the working directo
     });
   }));
 
-Deno.test("the command of a package that npm has not built says what to do", () =>
+Deno.test("if npm has not built the package, the command says what to do", () =>
   inFolder(async (folder) => {
     await shell(
       folder,

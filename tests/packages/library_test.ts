@@ -19,10 +19,11 @@ Deno.test({
       const archive = await installArchive(folder, ...PACKAGES);
       await t.step("it contains only the expected files and modules", () => testContents(folder, archive));
       const tools = await loaders.installTools(folder);
-      await t.step("publint and attw find no fault", () => loaders.testLinters(folder, tools, archive));
+      await t.step("publint and attw find no problems", () => loaders.testLinters(folder, tools, archive));
       await t.step("Jest loads it", () => loaders.testJest(folder, tools));
       await t.step("esbuild bundles it", () => loaders.testBundles(folder));
-      await t.step("a stack trace has the lines of the sources", () => loaders.testSourceMap(folder));
+      await t.step("a stack trace shows the line numbers of the source files", () =>
+        loaders.testSourceMap(folder));
       await loaders.testLoading(t, folder, "node");
       await run(folder, "node", "partition.js");
       await testPrograms({ folder, runtime: ["node"], network: "127.20.73" });

@@ -5,7 +5,7 @@ import { THEIRS } from "../lab/binaries.ts";
 import { testApi } from "./library_api.ts";
 
 Deno.test({
-  name: "the library under load",
+  name: "the library loses no messages under load",
   ignore: THEIRS === undefined,
   fn: (t) =>
     inChatProject([], async (folder) => {

@@ -7,12 +7,12 @@ import { testReleased } from "./released.ts";
 
 for (const [what, firstHost, cases] of AGENTS) {
   testReleased(
-    `agents print the same: ${what}`,
+    `agents of both versions print the same output: ${what}`,
     (programs) => compareStarts(programs, firstHost, cases),
   );
 }
 
-testReleased("each corrected start differs", async (programs) => {
+testReleased("each startup case that is listed as corrected differs from the release", async (programs) => {
   for (const [why, agentCase] of CORRECTED_STARTS) {
     ok(await differenceOf(programs, "127.0.40.240", agentCase) !== undefined, why);
   }

@@ -40,7 +40,7 @@ testReleased(
 );
 
 testReleased(
-  "setTags() of the library 1.1.0 changes nothing on an agent with checks, as the changelog says",
+  "setTags() in the 1.1.0 library changes nothing on an agent with checks, as the changelog says",
   ({ ours }) =>
     withAgents((start) =>
       inFolder(async (folder) => {

@@ -3,7 +3,7 @@ import { COMMANDS_ALONE, COMMANDS_IN_CLUSTERS, compareLeave } from "../interop/p
 import { testReleased } from "./released.ts";
 
 for (const [what, , compare] of [...COMMANDS_ALONE, ...COMMANDS_IN_CLUSTERS]) {
-  testReleased(`commands print the same: ${what}`, compare);
+  testReleased(`commands of both versions print the same output: ${what}`, compare);
 }
 
-testReleased("the command leave of each program ends the agents of both programs", compareLeave);
+testReleased("each version's leave command stops the agents of both versions", compareLeave);

@@ -8,7 +8,7 @@ import { testReleased } from "./released.ts";
 
 for (const [version, commit] of Object.entries(RELEASES)) {
   testReleased(
-    `snapshot, keyring and tags file of ${version} survive SIGKILL, the upgrade, and the way back`,
+    `snapshot, keyring and tags file of ${version} survive SIGKILL, an upgrade and a downgrade`,
     upgradeAndReturn,
     commit,
   );
@@ -61,33 +61,36 @@ function upgradeAndReturn({ ours, theirs }: Programs): Promise<void> {
 /** Values of all types. Every key gets each of them. */
 const VALUES = ["", "x", "5s", "127.0.0.1", KEY, true, 5, ["x"], { a: "b" }, null];
 
-testReleased("every configuration key accepts what it accepted", async ({ ours, theirs }) => {
-  const names = (await releasedKeys()).map((key) => key.split("."));
-  ok(names.length >= 60, `${names.length}`);
-  const nested = Map.groupBy(names.filter(([, inner]) => inner !== undefined), ([outer]) => outer!);
-  const keys = [...new Set(names.map(([outer]) => outer!))];
-  const file = await Deno.makeTempFile({ suffix: ".json" });
-  const refused = async (program: string) => {
-    const { stdout, stderr } = await runCommand(program, ["validate", `-config-file=${file}`]);
-    const lines = (stdout + stderr).matchAll(/:(\d+): (?!warning: )/g);
-    return new Set(Array.from(lines, ([, line]) => keys[Number(line) - 2]));
-  };
-  const broken: string[] = [];
-  for (const value of VALUES) {
-    const entry = (key: string) => {
-      const inner = Object.fromEntries((nested.get(key) ?? []).map(([, name]) => [name, value]));
-      return `${JSON.stringify(key)}: ${JSON.stringify(nested.has(key) ? inner : value)}`;
+testReleased(
+  "every configuration key still accepts the values that the release accepts",
+  async ({ ours, theirs }) => {
+    const names = (await releasedKeys()).map((key) => key.split("."));
+    ok(names.length >= 60, `${names.length}`);
+    const nested = Map.groupBy(names.filter(([, inner]) => inner !== undefined), ([outer]) => outer!);
+    const keys = [...new Set(names.map(([outer]) => outer!))];
+    const file = await Deno.makeTempFile({ suffix: ".json" });
+    const refused = async (program: string) => {
+      const { stdout, stderr } = await runCommand(program, ["validate", `-config-file=${file}`]);
+      const lines = (stdout + stderr).matchAll(/:(\d+): (?!warning: )/g);
+      return new Set(Array.from(lines, ([, line]) => keys[Number(line) - 2]));
     };
-    await Deno.writeTextFile(file, `{\n${keys.map(entry).join(",\n")}\n}\n`, { mode: 0o600 });
-    const before = await refused(theirs);
-    const after = await refused(ours);
-    broken.push(
-      ...[...after].filter((key) => !before.has(key)).map((key) => `${key}: ${JSON.stringify(value)}`),
-    );
-  }
-  await Deno.remove(file);
-  deepEqual(broken, []);
-});
+    const broken: string[] = [];
+    for (const value of VALUES) {
+      const entry = (key: string) => {
+        const inner = Object.fromEntries((nested.get(key) ?? []).map(([, name]) => [name, value]));
+        return `${JSON.stringify(key)}: ${JSON.stringify(nested.has(key) ? inner : value)}`;
+      };
+      await Deno.writeTextFile(file, `{\n${keys.map(entry).join(",\n")}\n}\n`, { mode: 0o600 });
+      const before = await refused(theirs);
+      const after = await refused(ours);
+      broken.push(
+        ...[...after].filter((key) => !before.has(key)).map((key) => `${key}: ${JSON.stringify(value)}`),
+      );
+    }
+    await Deno.remove(file);
+    deepEqual(broken, []);
+  },
+);
 
 /** Reads the names of all keys from the released documents. */
 async function releasedKeys(): Promise<string[]> {

@@ -4,7 +4,7 @@ import { match, ok } from "../support/assert.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
 testReleased(
-  "the command of 1.1.0 gets no incident that it cannot tell",
+  "serf history from 1.1.0 gets no incident that it cannot display",
   ({ ours, theirs }) =>
     withAgents(async (start) => {
       const agent = await start({ binary: ours, name: "a", host: "127.0.50.41", args: ["-profile=local"] });

@@ -13,7 +13,7 @@ interface Incident {
 
 for (const commit of [UNMARKED_COMMIT, RELEASES["1.3.0"], RELEASED_COMMIT]) {
   testReleased(
-    `the history survives the upgrade from ${commit}, and the way back`,
+    `the history survives an upgrade from ${commit} and a downgrade`,
     ({ ours, theirs }) =>
       withAgents(async (start) => {
         const directory = await Deno.makeTempDir();

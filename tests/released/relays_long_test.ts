@@ -29,7 +29,9 @@ async function routeOf(taps: readonly EventTap[]): Promise<string> {
 
 for (const args of [[], ["-encrypt=AAECAwQFBgcICQoLDA0ODw=="]]) {
   testReleased(
-    `33 agents use relays only among themselves, ${args.length ? "encrypted" : "plain"}`,
+    `33 agents relay events, but gossip them while an older agent is a member, ${
+      args.length ? "encrypted" : "plain"
+    }`,
     () =>
       withPeers(async (start) => {
         const taps: EventTap[] = [];

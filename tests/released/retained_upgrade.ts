@@ -18,7 +18,8 @@ async function changeTo(binary: string, hosts: readonly ServiceHost[]): Promise<
   }
 }
 
-export const TITLE = "a rolling upgrade and the way back keep retained values, and run none again";
+export const TITLE =
+  "a rolling upgrade and downgrade keep the retained values, and deploy none of them again";
 
 export function upgradeAndBack({ ours, theirs }: Programs): Promise<void> {
   return withServiceHosts("127.0.174", async (add) => {

@@ -29,7 +29,7 @@ async function stopWhileFlowing(host: ServiceHost, sender: ServiceHost, sent: st
 }
 
 testReleased(
-  "a rolling upgrade and the way back repeat and lose no event",
+  "no event is lost or repeated during a rolling upgrade and downgrade",
   ({ ours, theirs }) =>
     withServiceHosts("127.0.173", async (add) => {
       const hosts = ["a", "b", "c"].map(add);
@@ -57,7 +57,7 @@ testReleased(
 );
 
 testReleased(
-  "a host that has only joined with the released version runs no old event",
+  "a host that is upgraded right after its first join runs no old event",
   ({ ours, theirs }) =>
     withServiceHosts("127.0.173", async (add) => {
       const seed = add("seed");

@@ -46,7 +46,7 @@ async function stayAfterStart([a, b, c]: ServiceHost[], ran: string): Promise<vo
 
 for (const [index, command] of (["rollout", "rollback"] as const).entries()) {
   testReleased(
-    `a rollout upgrades a cluster of 1.5.0, serf ${command} takes it back, and nothing is lost or runs again`,
+    `a rollout upgrades a 1.5.0 cluster, serf ${command} downgrades it, and nothing is lost or runs again`,
     ({ ours, theirs }) =>
       withServiceHosts(`127.187.${2 + index}`, async (add) => {
         const hosts = await startCluster(add, theirs);

@@ -8,7 +8,7 @@ import { testReleased } from "./released.ts";
 import { deployments, replaceAll, upgrading } from "./self_upgrade.ts";
 
 testReleased(
-  "a rollout upgrades a cluster of 1.4.0 and takes it back, and no deployment is lost or runs again",
+  "rollouts upgrade and downgrade a 1.4.0 cluster, and no deployment is lost or runs again",
   ({ ours, theirs }) =>
     withServiceHosts("127.187.0", async (add) => {
       const hosts = ["a", "b", "c"].map(add);
@@ -36,7 +36,7 @@ testReleased(
 );
 
 testReleased(
-  "serf rollback takes hosts of 1.4.0 back, and an agent of 1.4.0 refuses to lead it",
+  "serf rollback rolls back hosts that run 1.4.0, but cannot use a 1.4.0 agent as the leader",
   ({ ours, theirs }) =>
     withServiceHosts("127.187.1", async (add) => {
       const hosts = ["leader", "canary", "other"].map(add);

@@ -14,7 +14,7 @@ const BROKEN = {
 const FAILED_RUN = "The last run of deploy has failed on web3.\n";
 
 testReleased(
-  "a failed run in gossip changes nothing for older members, and modern ones say why a service is broken",
+  "older members ignore gossip about a failed run, and current members show why the service is broken",
   ({ ours, theirs }) =>
     withWebFarm("127.0.232", async (farm) => {
       const hub = await farm.agent(1, { dns_addr: undefined, retry_join: undefined }, THEIRS ?? theirs);

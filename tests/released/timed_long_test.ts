@@ -3,5 +3,8 @@ import { TIMED } from "../interop/parity/timed_comparisons.ts";
 import { testReleased } from "./released.ts";
 
 for (const [what, compare] of TIMED) {
-  testReleased(`both programs do the same in time: ${what}`, (programs) => compare(programs, {}));
+  testReleased(
+    `both versions have the same timing-dependent behavior: ${what}`,
+    (programs) => compare(programs, {}),
+  );
 }
