@@ -15,7 +15,7 @@ async function stop(world, ...hosts): Promise<void> {
 }
 
 visit(
-  "a copy that ends while its release serves elsewhere is deployed again on that host",
+  "it advises redeploying to one host if its copy exits while the release works elsewhere",
   webHosts(3),
   async (world, _lb, w1, w2) => {
     await retainTwo(world);
@@ -28,21 +28,25 @@ visit(
   },
 );
 
-visit("canaries that crash are one finding, and nobody is told to finish", webHosts(3), async (world, lb) => {
-  await retain(world, "v1");
-  world.release("v2", { crashMs: 620_000 });
-  await world.run(lb, "rollout -node=w1 -node=w2 -observe=0s deploy v2");
-  deepEqual((await diagnosis(world)).findings, []);
-  await world.pass(640_000);
-  const { evidence, commands } = await onlyFinding(world, "check-failing w1,w2");
-  match(evidence, /another version is healthy on w3/);
-  deepEqual(commands, ["rollback deploy"]);
-  await expectCure(world, commands[0], 3);
-});
+visit(
+  "it reports crashed canaries in one finding, and advises only a rollback",
+  webHosts(3),
+  async (world, lb) => {
+    await retain(world, "v1");
+    world.release("v2", { crashMs: 620_000 });
+    await world.run(lb, "rollout -node=w1 -node=w2 -observe=0s deploy v2");
+    deepEqual((await diagnosis(world)).findings, []);
+    await world.pass(640_000);
+    const { evidence, commands } = await onlyFinding(world, "check-failing w1,w2");
+    match(evidence, /another version is healthy on w3/);
+    deepEqual(commands, ["rollback deploy"]);
+    await expectCure(world, commands[0], 3);
+  },
+);
 
 for (const cure of ["rollback deploy", "rollout -retain deploy v3"]) {
   visit(
-    `a release that crashes again and again is at fault whichever copies pass, until '${cure}'`,
+    `it blames a release that keeps crashing, whichever copies are passing, until '${cure}'`,
     webHosts(2, { handlers: [{ ...DEPLOY, drain: undefined }] }),
     async (world, lb, ...hosts) => {
       await retain(world, "v1");
@@ -72,7 +76,7 @@ for (const cure of ["rollback deploy", "rollout -retain deploy v3"]) {
 }
 
 visit(
-  "a new host without room for the files",
+  "it advises freeing up space on a new host that has no room for the files",
   webHosts(2, { handlers: [{ ...DEPLOY, files: true }] }).map((host, i) => ({ ...host, isLate: i === 1 })),
   async (world, lb, _w1, w2) => {
     await retainFiles(world, "v1");
@@ -87,15 +91,19 @@ visit(
   },
 );
 
-visit("an outage long after the release is not put down to it", webHosts(2), async (world, _lb, ...hosts) => {
-  await retainTwo(world);
-  for (let i = 0; i < 4; i++) await world.pass(1_000_000);
-  await stop(world, ...hosts);
-  const { evidence, advice, commands } = await onlyFinding(world, "service-down w1,w2");
-  match(evidence, /`deploy v2` was released 67 min ago/);
-  match(advice, /dependency that all copies share/);
-  deepEqual(commands, ["services web"]);
-});
+visit(
+  "it does not blame a release for an outage an hour later",
+  webHosts(2),
+  async (world, _lb, ...hosts) => {
+    await retainTwo(world);
+    for (let i = 0; i < 4; i++) await world.pass(1_000_000);
+    await stop(world, ...hosts);
+    const { evidence, advice, commands } = await onlyFinding(world, "service-down w1,w2");
+    match(evidence, /`deploy v2` was released 67 min ago/);
+    match(advice, /dependency that all copies share/);
+    deepEqual(commands, ["services web"]);
+  },
+);
 
 visit("a canary is not blamed if the old version fails too", webHosts(2), async (world, lb, ...hosts) => {
   await retain(world, "v1");
@@ -104,55 +112,71 @@ visit("a canary is not blamed if the old version fails too", webHosts(2), async 
   deepEqual((await onlyFinding(world, "service-down w1,w2")).commands, ["services web"]);
 });
 
-visit("a host that was broken before a rollout stopped at it", webHosts(2), async (world, lb, w1, w2) => {
-  await retain(world, "v1");
-  w1.application.doomed.add("web");
-  await stop(world, w1);
-  await world.pass(30_000);
-  await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
-  const { commands } = await onlyFinding(world, "retained-failed w1");
-  deepEqual(commands, ["rollout -skip-current -retain deploy v2"]);
-  w1.application.doomed.clear();
-  await expectCure(world, commands[0], 2);
-  equal(w2.application.version, "v2");
-});
-
-visit("a first version that fails has no way back", webHosts(2), async (world, lb) => {
-  world.release("v1", { handler: "fails" });
-  await world.run(lb, "rollout -retain deploy v1");
-  const { advice, commands } = await onlyFinding(world, "rollout-failed w1");
-  deepEqual([/fixed version/.test(advice), commands], [true, []]);
-  await expectCure(world, "rollout -retain -observe=0s deploy v2", 2);
-});
-
-visit("a service that does not start at a boot", webHosts(2), async (world, _lb, w1) => {
-  await retainTwo(world);
-  await world.pass(20_000);
-  w1.cutPower();
-  w1.application.doomed.add("web");
-  w1.start();
-  await world.pass(30_000);
-  const { evidence, advice } = await onlyFinding(world, "check-failing w1");
-  match(evidence, /^w1 was booted \d\d s ago\.$/);
-  match(advice, /^The service has been down since the host booted/);
-  ok(!advice.includes("rollback"));
-});
-
-visit("a check that fails since a reload", webHosts(2), async (world, lb, w1) => {
-  await retainTwo(world);
-  const { copies } = w1.spec;
-  w1.reconfigure({ copies: [{ service: "web", port: 8081 }] });
-  await world.pass(10_000);
-  const { evidence, commands } = await onlyFinding(world, "check-failing w1");
-  match(evidence, /^w1 was reloaded with changes to `checks` \d+ s ago/);
-  deepEqual(commands, ["reload"]);
-  w1.reconfigure({ copies });
-  await world.pass(5_000);
-  deepEqual([lb.resolve("web").length, (await diagnosis(world)).findings], [2, []]);
-});
+visit(
+  "it advises resuming a rollout that stopped at a host that was already broken",
+  webHosts(2),
+  async (world, lb, w1, w2) => {
+    await retain(world, "v1");
+    w1.application.doomed.add("web");
+    await stop(world, w1);
+    await world.pass(30_000);
+    await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
+    const { commands } = await onlyFinding(world, "retained-failed w1");
+    deepEqual(commands, ["rollout -skip-current -retain deploy v2"]);
+    w1.application.doomed.clear();
+    await expectCure(world, commands[0], 2);
+    equal(w2.application.version, "v2");
+  },
+);
 
 visit(
-  "a newer release of a name that deploys no service is not blamed",
+  "it advises a fixed version, not a rollback, if the first version fails",
+  webHosts(2),
+  async (world, lb) => {
+    world.release("v1", { handler: "fails" });
+    await world.run(lb, "rollout -retain deploy v1");
+    const { advice, commands } = await onlyFinding(world, "rollout-failed w1");
+    deepEqual([/fixed version/.test(advice), commands], [true, []]);
+    await expectCure(world, "rollout -retain -observe=0s deploy v2", 2);
+  },
+);
+
+visit(
+  "it points to the boot, not the release, if a service does not start at boot",
+  webHosts(2),
+  async (world, _lb, w1) => {
+    await retainTwo(world);
+    await world.pass(20_000);
+    w1.cutPower();
+    w1.application.doomed.add("web");
+    w1.start();
+    await world.pass(30_000);
+    const { evidence, advice } = await onlyFinding(world, "check-failing w1");
+    match(evidence, /^w1 was booted \d\d s ago\.$/);
+    match(advice, /^The service has been down since the host booted/);
+    ok(!advice.includes("rollback"));
+  },
+);
+
+visit(
+  "it points to the reload if a check has been failing since it was changed",
+  webHosts(2),
+  async (world, lb, w1) => {
+    await retainTwo(world);
+    const { copies } = w1.spec;
+    w1.reconfigure({ copies: [{ service: "web", port: 8081 }] });
+    await world.pass(10_000);
+    const { evidence, commands } = await onlyFinding(world, "check-failing w1");
+    match(evidence, /^w1 was reloaded with changes to `checks` \d+ s ago/);
+    deepEqual(commands, ["reload"]);
+    w1.reconfigure({ copies });
+    await world.pass(5_000);
+    deepEqual([lb.resolve("web").length, (await diagnosis(world)).findings], [2, []]);
+  },
+);
+
+visit(
+  "it does not blame a newer release of an event that deploys no service",
   webHosts(2, { handlers: [DEPLOY, { ...ASSETS, events: ["user:motd"] }] }),
   async (world, lb) => {
     await retain(world, "v1");
@@ -203,7 +227,7 @@ async function retainInTurn(world, lb): Promise<void> {
 }
 
 visit(
-  "copies that fail at one moment after a good release share a cause",
+  "it suspects a shared dependency if all copies fail at once after a good release",
   webHosts(3),
   async (world, lb, ...hosts) => {
     await retainInTurn(world, lb);
@@ -216,7 +240,7 @@ visit(
 );
 
 visit(
-  "a rollback that has failed on all hosts in an outage is complete when the outage ends",
+  "a rollback that failed on all hosts during an outage counts as complete when the outage ends",
   webHosts(3),
   async (world, lb, ...hosts) => {
     await retainInTurn(world, lb);
@@ -250,7 +274,7 @@ for (const retains of [true, false]) {
 }
 
 visit(
-  "a rollback that has not reached all hosts must be finished",
+  "it advises repeating a rollback that did not reach all hosts",
   webHosts(2),
   async (world, lb, ...hosts) => {
     await retainInTurn(world, lb);
@@ -265,7 +289,7 @@ visit(
 );
 
 visit(
-  "a host that an automatic rollback has not reached is a warning at once, also after the repair of the other",
+  "it warns at once about a host that an automatic rollback missed, even after the broken host recovers",
   webHosts(2),
   async (world, lb, ...hosts) => {
     await retain(world, "v1");
@@ -279,33 +303,41 @@ visit(
   },
 );
 
-visit("a host that was deployed last does not prove a release", webHosts(3), async (world, lb, _w1, w2) => {
-  world.release("v2", { crashMs: 60_000 });
-  await retainInTurn(world, lb);
-  await world.reach(() => !w2.application.answers(8080));
-  await world.pass(3_000);
-  const { evidence, advice, commands } = await onlyFinding(world, "check-failing w1,w2");
-  match(evidence, /`deploy v2` is passing on w3, but it is too early to tell/);
-  equal(advice, "Roll back the release: `serf rollback deploy`.");
-  await world.pass(30_000);
-  match((await onlyFinding(world, "service-down w1,w2,w3")).advice, /^Roll back the release.* If .* share/);
-  await expectCure(world, commands[0], 3);
-});
-
-visit("a host that has failed just before a rollout comes first", webHosts(2), async (world, lb, w1) => {
-  await retain(world, "v1");
-  w1.application.doomed.add("web");
-  w1.application.stop();
-  await world.pass(4_000);
-  await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
-  const { advice, commands } = await onlyFinding(world, "retained-failed w1");
-  match(advice, /^Fix the problem on w1/);
-  w1.application.doomed.clear();
-  await expectCure(world, commands[0], 2);
-});
+visit(
+  "it advises a rollback even if the host that was deployed last is still passing",
+  webHosts(3),
+  async (world, lb, _w1, w2) => {
+    world.release("v2", { crashMs: 60_000 });
+    await retainInTurn(world, lb);
+    await world.reach(() => !w2.application.answers(8080));
+    await world.pass(3_000);
+    const { evidence, advice, commands } = await onlyFinding(world, "check-failing w1,w2");
+    match(evidence, /`deploy v2` is passing on w3, but it is too early to tell/);
+    equal(advice, "Roll back the release: `serf rollback deploy`.");
+    await world.pass(30_000);
+    match((await onlyFinding(world, "service-down w1,w2,w3")).advice, /^Roll back the release.* If .* share/);
+    await expectCure(world, commands[0], 3);
+  },
+);
 
 visit(
-  "a full disk is a warning before anything fails, and the cause afterwards",
+  "it advises fixing the host first if it failed just before a rollout",
+  webHosts(2),
+  async (world, lb, w1) => {
+    await retain(world, "v1");
+    w1.application.doomed.add("web");
+    w1.application.stop();
+    await world.pass(4_000);
+    await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
+    const { advice, commands } = await onlyFinding(world, "retained-failed w1");
+    match(advice, /^Fix the problem on w1/);
+    w1.application.doomed.clear();
+    await expectCure(world, commands[0], 2);
+  },
+);
+
+visit(
+  "it warns about a full disk before anything fails, and blames the disk when a check fails",
   webHosts(2),
   async (world, _lb, w1) => {
     await retainTwo(world);

@@ -11,7 +11,7 @@ const withNewHost = (change = {}, own = {}) => [
 ];
 
 visit(
-  "a release that crashes everywhere after its rollout is taken back",
+  "it advises a rollback if a release crashes on all hosts after its rollout",
   webHosts(2),
   async (world) => {
     await retain(world, "v1");
@@ -28,26 +28,30 @@ visit(
   },
 );
 
-visit("a new host whose handler takes no files", withNewHost(WITH_FILES), async (world, _lb, w1, _w2, w3) => {
-  await retainFiles(world, "v1");
-  w3.application.doomed.add("web");
-  w3.handlerFault = "fails";
-  w3.start();
-  await world.pass(20_000);
-  const { evidence, advice, commands } = await onlyFinding(world, "retained-failed w3");
-  match(evidence, /The handler on w3 does not accept files, but this version includes files/);
-  match(advice, /^Add `"files": true` to the handler for user:deploy on w3/);
-  deepEqual(commands, ["reload", "rollout -node=w3 deploy v1"]);
-  w3.application.doomed.clear();
-  w3.handlerFault = undefined;
-  w3.reconfigure(WITH_FILES);
-  await world.pass(2_000);
-  await expectCure(world, commands[1], 3);
-  deepEqual([[...w3.runs.at(-1).files.keys()], w1.payloads], [["app"], ["v1"]]);
-});
+visit(
+  "it advises setting `files` if a new host's handler does not accept the version's files",
+  withNewHost(WITH_FILES),
+  async (world, _lb, w1, _w2, w3) => {
+    await retainFiles(world, "v1");
+    w3.application.doomed.add("web");
+    w3.handlerFault = "fails";
+    w3.start();
+    await world.pass(20_000);
+    const { evidence, advice, commands } = await onlyFinding(world, "retained-failed w3");
+    match(evidence, /The handler on w3 does not accept files, but this version includes files/);
+    match(advice, /^Add `"files": true` to the handler for user:deploy on w3/);
+    deepEqual(commands, ["reload", "rollout -node=w3 deploy v1"]);
+    w3.application.doomed.clear();
+    w3.handlerFault = undefined;
+    w3.reconfigure(WITH_FILES);
+    await world.pass(2_000);
+    await expectCure(world, commands[1], 3);
+    deepEqual([[...w3.runs.at(-1).files.keys()], w1.payloads], [["app"], ["v1"]]);
+  },
+);
 
 visit(
-  "a rollout that its leader's restart has cut is a warning at once",
+  "it warns at once about a rollout that was interrupted by its leader's restart",
   webHosts(3),
   async (world, lb, ...hosts) => {
     await retain(world, "v1");
@@ -64,7 +68,7 @@ visit(
 );
 
 visit(
-  "a new host installs the retained version after a rollout without -retain",
+  "it reports differing versions when a new host catches up after a rollout without -retain",
   withNewHost(),
   async (world, lb, w1, _w2, w3) => {
     await retain(world, "v1");
@@ -83,33 +87,41 @@ visit(
   },
 );
 
-visit("a rollout that has failed for lack of room", webHosts(2, WITH_FILES), async (world, lb, w1) => {
-  await retainFiles(world, "v1");
-  w1.largeFiles.disk.capacityBytes = 20_500_000;
-  const rollout = `rollout -observe=0s -retain ${archive(world, "v2")} deploy v2`;
-  equal((await world.run(lb, rollout)).exitCode, 1);
-  const { text, evidence, advice } = await onlyFinding(world, "rollout-failed w1");
-  match(text, /^The last rollout of `deploy` has failed on w1/);
-  match(evidence, /w1 has only 20 MB free/);
-  equal(advice, "Free up disk space on w1. Then repeat the rollout.");
-  w1.largeFiles.disk.capacityBytes = Infinity;
-  await expectCure(world, rollout, 2);
-});
-
-visit("a version that starts too slowly needs more time", webHosts(2), async (world, lb, ...hosts) => {
-  await retain(world, "v1");
-  world.release("v2", { startMs: 20_000 });
-  await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
-  await world.pass(20_000);
-  const { text, commands } = await onlyFinding(world, "retained-failed w1");
-  match(text, /did not pass in time\. They are passing now\.$/);
-  deepEqual(commands, ["rollout -check-timeout=1m -skip-current -retain deploy v2"]);
-  await expectCure(world, commands[0], 2);
-  deepEqual(versionsOf(...hosts), ["v2", "v2"]);
-});
+visit(
+  "it advises freeing up space if a full disk made a rollout fail",
+  webHosts(2, WITH_FILES),
+  async (world, lb, w1) => {
+    await retainFiles(world, "v1");
+    w1.largeFiles.disk.capacityBytes = 20_500_000;
+    const rollout = `rollout -observe=0s -retain ${archive(world, "v2")} deploy v2`;
+    equal((await world.run(lb, rollout)).exitCode, 1);
+    const { text, evidence, advice } = await onlyFinding(world, "rollout-failed w1");
+    match(text, /^The last rollout of `deploy` has failed on w1/);
+    match(evidence, /w1 has only 20 MB free/);
+    equal(advice, "Free up disk space on w1. Then repeat the rollout.");
+    w1.largeFiles.disk.capacityBytes = Infinity;
+    await expectCure(world, rollout, 2);
+  },
+);
 
 visit(
-  "kept files that were deleted on all hosts",
+  "it advises a longer -check-timeout if a version starts too slowly",
+  webHosts(2),
+  async (world, lb, ...hosts) => {
+    await retain(world, "v1");
+    world.release("v2", { startMs: 20_000 });
+    await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
+    await world.pass(20_000);
+    const { text, commands } = await onlyFinding(world, "retained-failed w1");
+    match(text, /did not pass in time\. They are passing now\.$/);
+    deepEqual(commands, ["rollout -check-timeout=1m -skip-current -retain deploy v2"]);
+    await expectCure(world, commands[0], 2);
+    deepEqual(versionsOf(...hosts), ["v2", "v2"]);
+  },
+);
+
+visit(
+  "it reports the retained version's files as missing only when no host has them",
   withNewHost(WITH_FILES, WITH_FILES),
   async (world, lb, w1, w2, w3) => {
     await retainFiles(world, "v1");
@@ -129,38 +141,47 @@ visit(
   },
 );
 
-visit("a DNS client that has stopped asking is a note until it is back", webHosts(1), async (world, lb) => {
-  let isRunning = true;
-  const ask = () => {
-    if (isRunning) lb.resolve("web");
-    world.after(1_000, ask);
-  };
-  const notes = async () => (await diagnosis(world)).remarks.map(({ code, members }) => `${code} ${members}`);
-  ask();
-  await world.pass(125_000);
-  deepEqual(await notes(), []);
-  isRunning = false;
-  await world.pass(30_000);
-  lb.resolve("web");
-  deepEqual(await notes(), ["dns-client-silent lb"]);
-  isRunning = true;
-  await world.pass(12_000);
-  deepEqual(await notes(), []);
-});
-
-visit("the last line says that connections were not tested", webHosts(1), async (world, lb) => {
-  match(
-    (await world.run(lb, "doctor")).output,
-    /^No problems found\.\nConnections to web were not tested\. .* add -service=web\.$/,
-  );
-  // This world refuses all connections to services, as a firewall can.
-  const { output } = await world.run(lb, "doctor -service=web");
-  match(output, /Code: service-unreachable/);
-  ok(!output.includes("not tested"));
-});
+visit(
+  "it notes a DNS client that stopped sending queries, until the client resumes",
+  webHosts(1),
+  async (world, lb) => {
+    let isRunning = true;
+    const ask = () => {
+      if (isRunning) lb.resolve("web");
+      world.after(1_000, ask);
+    };
+    const notes = async () =>
+      (await diagnosis(world)).remarks.map(({ code, members }) => `${code} ${members}`);
+    ask();
+    await world.pass(125_000);
+    deepEqual(await notes(), []);
+    isRunning = false;
+    await world.pass(30_000);
+    lb.resolve("web");
+    deepEqual(await notes(), ["dns-client-silent lb"]);
+    isRunning = true;
+    await world.pass(12_000);
+    deepEqual(await notes(), []);
+  },
+);
 
 visit(
-  "a handler is named by its event, and its failure is a note after a success for that event",
+  "without -service, it says that connections to the service were not tested",
+  webHosts(1),
+  async (world, lb) => {
+    match(
+      (await world.run(lb, "doctor")).output,
+      /^No problems found\.\nConnections to web were not tested\. .* add -service=web\.$/,
+    );
+    // This world refuses all connections to services, as a firewall can.
+    const { output } = await world.run(lb, "doctor -service=web");
+    match(output, /Code: service-unreachable/);
+    ok(!output.includes("not tested"));
+  },
+);
+
+visit(
+  "it names a failing handler by its event, and only notes the failure once that event succeeds",
   webHosts(1, { handlers: [{ command: "configure", events: ["user:tune", "user:warm"] }] }),
   async (world, lb) => {
     const send = (event: string) => world.run(lb, `event ${event}`).then(() => world.pass(5_000));
@@ -177,14 +198,18 @@ visit(
   },
 );
 
-visit("a copy of the files that cannot be deleted", webHosts(2, WITH_FILES), async (world, _lb, w1) => {
-  const { disk } = w1.largeFiles;
-  disk.removalFault = "it is a mount point";
-  await retainFiles(world, "v1");
-  const { text, evidence } = await onlyFinding(world, "files-left w1");
-  match(text, /cannot delete what a handler has left in \/files\/copy-\w{8}\.$/);
-  match(evidence, /inner: it is a mount point\.$/);
-  for (const name of disk.files.keys()) if (name.includes("/")) disk.files.delete(name);
-  await world.pass(30_000);
-  deepEqual((await diagnosis(world)).findings, []);
-});
+visit(
+  "it reports files that a handler left behind if they cannot be deleted",
+  webHosts(2, WITH_FILES),
+  async (world, _lb, w1) => {
+    const { disk } = w1.largeFiles;
+    disk.removalFault = "it is a mount point";
+    await retainFiles(world, "v1");
+    const { text, evidence } = await onlyFinding(world, "files-left w1");
+    match(text, /cannot delete what a handler has left in \/files\/copy-\w{8}\.$/);
+    match(evidence, /inner: it is a mount point\.$/);
+    for (const name of disk.files.keys()) if (name.includes("/")) disk.files.delete(name);
+    await world.pass(30_000);
+    deepEqual((await diagnosis(world)).findings, []);
+  },
+);

@@ -95,7 +95,7 @@ Deno.test("cluster: the doctor names the host or the link that loses packets, an
   }
 });
 
-Deno.test("cluster: the doctor blames only members that are gone, also if these are many", async () => {
+Deno.test("cluster: the doctor blames only members that are gone, even if there are many of them", async () => {
   const [size, crashed] = sized([30, 12], [100, 40]);
   const findings = await findingsOf(1, {}, size, crashed);
   const blamed = findings.flatMap(({ members }) => members);
@@ -111,7 +111,7 @@ Deno.test("cluster: with long round trips, the doctor names the profile and no b
   deepEqual(await findingsOf(1, { latencyMs: 200 }, 5), []);
 });
 
-Deno.test("cluster: in the first minute of packet loss, the doctor says what it has seen, and to ask again", async () => {
+Deno.test("cluster: in the first minute of packet loss, the doctor notes the lost pings and suggests checking again", async () => {
   for (const [seed, ms] of [[1, 10_000], [2, 25_000], [3, 50_000]] as const) {
     const { cluster, reporters } = reportingCluster(seed, 6);
     const lossy = cluster.node(3);
@@ -166,7 +166,7 @@ Deno.test("cluster: a diagnosis that cannot finish in time returns what the repo
   ]);
 });
 
-Deno.test("cluster: the doctor names the sender and the event of a storm, until it is over", async () => {
+Deno.test("cluster: the doctor names the sender and the event while an event storm lasts", async () => {
   const { cluster, reporters } = reportingCluster(1, 3);
   cluster.runFor(5_000);
   for (let i = 0; i < 1_200; i++) {

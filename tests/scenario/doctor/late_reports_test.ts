@@ -17,7 +17,7 @@ const FAULTS = {
 const PAUSES = [[0, 600], [0, 1_700], [0, 2_900], [100, 1_200], [1_700, 1_700], [3_500, 1_700]];
 
 for (const [expected, begin] of Object.entries(FAULTS)) {
-  Deno.test(`doctor: it finds '${expected}' whenever that host pauses`, async (test) => {
+  Deno.test(`doctor: it finds '${expected}' no matter when that host pauses`, async (test) => {
     for (const [afterMs, lengthMs] of PAUSES) {
       await test.step(`for ${lengthMs} ms after ${afterMs} ms`, async () => {
         const [site, n1] = await Site.start(4);
@@ -38,7 +38,7 @@ for (const [expected, begin] of Object.entries(FAULTS)) {
   });
 }
 
-Deno.test("doctor: a pause that looks like packet loss leaves the cause open, but not the problem", async () => {
+Deno.test("doctor: it reports a possible problem if a pause makes a blocked port look like packet loss", async () => {
   const [site, n1] = await Site.start(4);
   FAULTS["error tcp-outbound-blocked n1"](site, n1);
   site.pause(n1, 2_600);
@@ -125,7 +125,7 @@ for (const [expected, mistakeOf] of Object.entries(REJECTIONS)) {
   });
 }
 
-Deno.test("doctor: an unrelated problem on this host does not excuse a missing report", async () => {
+Deno.test("doctor: a missing report makes the result incomplete, even if this host has an unrelated problem", async () => {
   const [site, n1] = await Site.start();
   FAULTS["warning start-would-fail n1"](site, site.lb);
   editReports(n1, () => undefined);
@@ -133,7 +133,7 @@ Deno.test("doctor: an unrelated problem on this host does not excuse a missing r
   deepEqual([codesOf(diagnosis), diagnosis.isIncomplete], [["warning start-would-fail n0"], true]);
 });
 
-Deno.test("doctor: HashiCorp's agents and those that were not asked leave the result complete", async () => {
+Deno.test("doctor: HashiCorp's agents and members that were not asked do not make the result incomplete", async () => {
   const [site, n1] = await Site.start(19);
   site.replaceByHashicorp(n1);
   await site.run(10_000);
@@ -142,7 +142,7 @@ Deno.test("doctor: HashiCorp's agents and those that were not asked leave the re
   match(unchecked, /were not checked/);
 });
 
-Deno.test("doctor: the tests of other diagnoses do not make it wait", async () => {
+Deno.test("doctor: it does not wait for link tests that other diagnoses requested", async () => {
   const [site, n1, n2, n3] = await Site.start(4);
   site.faults.cut(ANY_HOST, n3.host);
   const keepTesting = () => {

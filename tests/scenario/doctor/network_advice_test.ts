@@ -4,7 +4,7 @@ import { QUIET_LINK } from "../../../lib/sim/faults.ts";
 import { deepEqual, match, ok } from "../../support/assert.ts";
 import { codesOf, Site } from "./site.ts";
 
-Deno.test("doctor: a small MTU is advised first, and packet_size does not hide it", async () => {
+Deno.test("doctor: it advises setting the MTU if large packets are dropped, even after packet_size was lowered", async () => {
   const [site, n1] = await Site.start(4);
   site.links.change({ datagramBytesMax: 1_250, messageBytesMax: 1_200 }, (from) => from === n1.host);
   const [finding, ...others] = (await site.diagnose(n1)).findings;
@@ -28,7 +28,7 @@ Deno.test("doctor: if no report arrives, it blames the path to its own host", as
   deepEqual(await site.codes(), ["warning report-failed n0"]);
 });
 
-Deno.test("doctor: a report that times out only once is no finding", async () => {
+Deno.test("doctor: a report that times out only once causes no finding", async () => {
   const [site, n1] = await Site.start();
   site.faults.setLink(n1.host, site.lb.host, { messageBytesMax: 1_000 });
   site.later(1_600, () => site.faults.setLink(n1.host, site.lb.host, QUIET_LINK));
@@ -37,7 +37,7 @@ Deno.test("doctor: a report that times out only once is no finding", async () =>
 
 /** The times span the first tests of the diagnosis, the wait for their results, and the second tests. */
 for (const afterMs of [2, 4, 1_000, 1_815]) {
-  Deno.test(`doctor: an agent that dies ${afterMs} ms into the diagnosis has ended`, async () => {
+  Deno.test(`doctor: an agent that dies ${afterMs} ms into the diagnosis is reported as process-ended`, async () => {
     const [site, n1, n2] = await Site.start(5);
     // With another fault, the diagnosis has a second round of tests.
     if (afterMs > 1_800) n2.crash();
@@ -48,13 +48,13 @@ for (const afterMs of [2, 4, 1_000, 1_815]) {
   });
 }
 
-Deno.test("doctor: an agent that starts during the diagnosis has not ended", async () => {
+Deno.test("doctor: an agent that starts during the diagnosis causes no finding", async () => {
   const [site, n1] = await Site.start();
   site.restart(n1, {}, 1_000);
   deepEqual((await site.diagnose()).findings, []);
 });
 
-Deno.test("doctor: after instances were terminated, its commands clean the member list", async () => {
+Deno.test("doctor: the commands that it suggests remove terminated instances from the member list", async () => {
   for (const count of [1, 2]) {
     const [site, ...others] = await Site.start(5);
     const terminated = others.slice(0, count);

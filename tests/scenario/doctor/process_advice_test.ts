@@ -32,7 +32,7 @@ async function expectCure(site: Site, ...hosts: Machine[]): Promise<void> {
   deepEqual([await site.codes(), site.reached()], [[], ["n0", "n1"]]);
 }
 
-Deno.test("doctor: a stopped process is started, and its outage is an error after 30 s", async () => {
+Deno.test("doctor: it advises starting a stopped process, and reports a full outage as an error after 30 s", async () => {
   const [site, n0, n1] = await start();
   become(site, n1, "stopped");
   await site.run(MINUTE_MS);
@@ -50,14 +50,14 @@ Deno.test("doctor: a stopped process is started, and its outage is an error afte
   await expectCure(site, n0, n1);
 });
 
-Deno.test("doctor: a service that has never served is no error", async () => {
+Deno.test("doctor: it reports a service that has never passed as a warning, not an error", async () => {
   const [site, n1] = await Site.start(2);
   await site.until(reload(n1, { checks: [{ tags: { api: "81" }, tcp: ":81" }] }, "api.json"));
   await site.run(MINUTE_MS);
   deepEqual(await site.codes(), ["warning service-down n1"]);
 });
 
-Deno.test("doctor: a process that is killed for its memory again and again needs no deployment", async () => {
+Deno.test("doctor: it advises raising MemoryMax, not redeploying, if a process keeps running out of memory", async () => {
   const [site, _n0, n1] = await start();
   for (let kills = 1; kills <= 6; kills++) {
     become(site, n1, "out-of-memory");
@@ -77,7 +77,7 @@ Deno.test("doctor: a process that is killed for its memory again and again needs
   await expectCure(site);
 });
 
-Deno.test("doctor: a check that flaps gets no advice to start a process that runs again", async () => {
+Deno.test("doctor: it does not advise starting the process of a flapping check if it is running again", async () => {
   const [site, _n0, n1] = await start();
   for (let stops = 1; stops <= 3; stops++) {
     become(site, n1, "stopped");
@@ -88,7 +88,7 @@ Deno.test("doctor: a check that flaps gets no advice to start a process that run
   match((await site.diagnose()).findings[0].advice, /^Run `serf history` to see why/);
 });
 
-Deno.test("doctor: a process that starts is a note, until it crashes or has had a minute", async () => {
+Deno.test("doctor: it only notes a starting process, until the process crashes or a minute has passed", async () => {
   const [site, n0, n1] = await start();
   for (const host of [n0, n1]) {
     become(site, host, "running");
@@ -111,7 +111,7 @@ Deno.test("doctor: a process that starts is a note, until it crashes or has had 
   await expectCure(site, n0);
 });
 
-Deno.test("doctor: a young process that has passed does not start any more", async () => {
+Deno.test("doctor: a new process no longer counts as starting once its check has passed", async () => {
   const [site, _n0, n1] = await start();
   become(site, n1, "running");
   await site.run(5_000);
@@ -130,7 +130,7 @@ async function restartProcess(site: Site, host: Machine, stopMs = 0): Promise<vo
 }
 
 for (const state of ["running", "exited"]) {
-  Deno.test(`doctor: a restart does not excuse the outage of a process that was found ${state}`, async () => {
+  Deno.test(`doctor: it keeps reporting an outage while a process restarts, if its earlier state was '${state}'`, async () => {
     const [site, n0, n1] = await start();
     for (const host of [n0, n1]) {
       host.app.port = undefined;
@@ -154,7 +154,7 @@ for (const state of ["running", "exited"]) {
   });
 }
 
-Deno.test("doctor: a slow start after an orderly restart is excused, even if the stop was slow too", async () => {
+Deno.test("doctor: it only notes a slow start after an orderly restart, even if the stop was slow too", async () => {
   const [site, _n0, n1] = await start();
   await restartProcess(site, n1, 15_000);
   deepEqual(await site.codes(), ["note service-starting n1"]);
@@ -165,7 +165,7 @@ Deno.test("doctor: a slow start after an orderly restart is excused, even if the
 });
 
 for (const state of ["exited", "running"]) {
-  Deno.test(`doctor: it shows the log of a worker that a bad job has left ${state}, and does not blame the host`, async () => {
+  Deno.test(`doctor: it shows the log of a worker whose state is '${state}' after a bad job, and does not blame the host`, async () => {
     const [site, _n0, n1] = await start();
     await site.run(2 * MINUTE_MS);
     n1.app.port = undefined;
@@ -178,7 +178,7 @@ for (const state of ["exited", "running"]) {
   });
 }
 
-Deno.test("doctor: a boot gives no warning while the process starts, and one if it does not", async () => {
+Deno.test("doctor: after a boot, it gives no warning while the process is starting, but warns if it is disabled", async () => {
   const [site, _n0, n1] = await start();
   for (const state of ["running", "disabled"]) {
     await site.until(n1.agent.leave());
@@ -198,7 +198,7 @@ Deno.test("doctor: a boot gives no warning while the process starts, and one if 
   }
 });
 
-Deno.test("doctor: a service that loses its last copy by a reload is a note for an hour", async () => {
+Deno.test("doctor: it shows a note for an hour after a reload removes a service's last copy", async () => {
   const [site, n0, n1] = await start();
   const remove = (host) =>
     site.until(reload(host, { checks: undefined, event_handlers: undefined }, WEB_FILE));

@@ -5,7 +5,7 @@ import { retain, webHosts } from "../rollouts/fleets.ts";
 import { expectCure, onlyFinding, visit } from "./visits.ts";
 
 visit(
-  "a release that has crashed on the other host too does not work there",
+  "it does not claim that a release works on a host where it also crashed",
   webHosts(2),
   async (world, lb, w1, w2) => {
     await retain(world, "v1");
@@ -24,7 +24,7 @@ visit(
 );
 
 visit(
-  "a host that has just failed itself proves nothing about another one",
+  "it says that it is too early to judge a release if the only passing host just failed too",
   webHosts(2),
   async (world, _lb, w1, w2) => {
     await retain(world, "v1");
@@ -41,7 +41,7 @@ visit(
 );
 
 visit(
-  "a release that breaks a second service of a broken host is at fault",
+  "it blames a release that breaks a second service on a host that was already broken",
   webHosts(2, { copies: [WEB, WORKER] }),
   async (world, lb, w1) => {
     await retain(world, "v1");

@@ -94,7 +94,7 @@ testRoutine("scaling out and in", async (site, ...hosts) => {
   deepEqual(site.spares.map(({ app }) => app.version), ["v1", "v1", "v1"]);
 }, ["n0", "n4", "n5", "n6"]);
 
-testRoutine("a rotation of the key", async ({ lb: { agent }, clock }) => {
+testRoutine("a key rotation", async ({ lb: { agent }, clock }) => {
   const old = encodeBase64(agent.serf.memberlist.keyring.list()[0]);
   const key = encodeBase64(new Uint8Array(32).fill(7));
   for (const [step, operand] of [["install", key], ["use", key], ["remove", old]]) {

@@ -31,27 +31,35 @@ async function suggestedRollouts(world): Promise<string[]> {
   return findings.flatMap(({ advice }) => advice.match(/(?<=`serf )rollout [^`]+/g) ?? []);
 }
 
-visit("no command for the retained version installs a wrong secret again", HOSTS, async (world, _lb, w1) => {
-  await send(world, "-retain", "v1", "right");
-  await sendAndFail(world, w1, "-retain", "v1", "wrong");
-  const { commands } = await onlyFinding(world, "retained-failed w1");
-  deepEqual(commands, ["rollback deploy"]);
-  const { failedRuns } = JSON.parse((await world.run(w1, "status -format=json")).output);
-  equal(failedRuns[0].repeat, undefined, "an older doctor would suggest it");
-  await expectCure(world, commands[0], 3);
-  equal(secretOn(w1), "right");
-});
-
-visit("nor does one if the wrong secret went to another host", HOSTS, async (world, _lb, w1, w2) => {
-  await send(world, "-retain", "v1", "right");
-  await send(world, "-node=w2", "v1", "wrong");
-  await send(world, "-node=w2", "v3", "other");
-  await sendAndFail(world, w1, "-node=w1", "v2", "right");
-  deepEqual([secretOn(w2), await suggestedRollouts(world)], ["other", []]);
-});
+visit(
+  "it does not advise redeploying the retained version if that would reinstall a wrong secret",
+  HOSTS,
+  async (world, _lb, w1) => {
+    await send(world, "-retain", "v1", "right");
+    await sendAndFail(world, w1, "-retain", "v1", "wrong");
+    const { commands } = await onlyFinding(world, "retained-failed w1");
+    deepEqual(commands, ["rollback deploy"]);
+    const { failedRuns } = JSON.parse((await world.run(w1, "status -format=json")).output);
+    equal(failedRuns[0].repeat, undefined, "an older doctor would suggest it");
+    await expectCure(world, commands[0], 3);
+    equal(secretOn(w1), "right");
+  },
+);
 
 visit(
-  "a host is not told to deploy its version again with another host's secret",
+  "it suggests no rollout if another host got a wrong secret under the retained version's label",
+  HOSTS,
+  async (world, _lb, w1, w2) => {
+    await send(world, "-retain", "v1", "right");
+    await send(world, "-node=w2", "v1", "wrong");
+    await send(world, "-node=w2", "v3", "other");
+    await sendAndFail(world, w1, "-node=w1", "v2", "right");
+    deepEqual([secretOn(w2), await suggestedRollouts(world)], ["other", []]);
+  },
+);
+
+visit(
+  "it does not advise redeploying a version if that would install another host's secret",
   HOSTS,
   async (world, _lb, w1) => {
     await send(world, "-retain", "v1", "production");
@@ -63,7 +71,7 @@ visit(
 );
 
 visit(
-  "the command for the retained version is offered if it installs its files",
+  "it suggests redeploying the retained version if that installs the retained files",
   HOSTS,
   async (world, _lb, w1) => {
     await send(world, "-retain", "v1", "old");

@@ -11,7 +11,7 @@ import { codesOf, Site } from "./site.ts";
 const ALL = ["n0", "n1", "n2"];
 const MINUTE_MS = 60_000;
 
-Deno.test("doctor: a misspelt event is a warning, and after the advice the host runs the new version", async () => {
+Deno.test("doctor: it warns about a handler with a misspelled event, and following its advice deploys the new version", async () => {
   const [site, n1, n2] = await Site.start();
   await site.suffer("misspelt-event", n1, 1_000);
   await site.until(rollOut(site.lb, "v2"));
@@ -27,7 +27,7 @@ Deno.test("doctor: a misspelt event is a warning, and after the advice the host 
   deepEqual([n1.app.version, site.reached(), await site.codes()], ["v2", ALL, []]);
 });
 
-Deno.test("doctor: a handler that is gone, or whose tags no longer match, is a note while its host serves", async () => {
+Deno.test("doctor: it notes a handler that was removed or whose tags no longer match, while its host is serving", async () => {
   const [site, n1, n2] = await Site.start();
   await site.until(reload(n1, { event_handlers: undefined }, WEB_FILE));
   await site.until(reload(n2, { event_handlers: [{ ...WEB_HANDLER, tags: { role: "wbe" } }] }, WEB_FILE));
@@ -36,7 +36,7 @@ Deno.test("doctor: a handler that is gone, or whose tags no longer match, is a n
   deepEqual(await site.codes(), ["note handler-removed n2"]);
 });
 
-Deno.test("doctor: a handler whose tag is drained is not gone", async () => {
+Deno.test("doctor: a handler whose tag is drained is not reported as removed", async () => {
   const [site, n1] = await Site.start();
   const checks = [WEB_CHECK, { tags: { api: "yes" }, command: "true" }];
   const event_handlers = [{ ...WEB_HANDLER, tags: WEB_CHECK.tags }, {
@@ -48,7 +48,7 @@ Deno.test("doctor: a handler whose tag is drained is not gone", async () => {
   deepEqual((await site.codes()).filter((code) => code.includes("handler")), []);
 });
 
-Deno.test("status: a check that fails while its host deploys without a drain is no problem of that host", async () => {
+Deno.test("status: a host is shown as healthy if its check fails while it deploys without a drain", async () => {
   const [site, n1] = await Site.start();
   await site.until(reload(n1, { event_handlers: [{ ...WEB_HANDLER, drain: undefined }] }, WEB_FILE));
   n1.deployEnd = "never";
@@ -60,7 +60,7 @@ Deno.test("status: a check that fails while its host deploys without a drain is 
   deepEqual([report.serviceChecks[0].status, ownStateOf(report)], ["failing", "n1 is healthy."]);
 });
 
-Deno.test("doctor: a service that vanishes at a restart is a note for an hour, and the history keeps it", async () => {
+Deno.test("doctor: it shows a note for an hour if a service disappears in a restart, and the history records it", async () => {
   const [site, n1, n2] = await Site.start();
   await site.suffer("renamed-file", n1, 0);
   // This host is away for longer than the saved results of its checks count.
@@ -84,7 +84,7 @@ Deno.test("doctor: a service that vanishes at a restart is a note for an hour, a
   );
 });
 
-Deno.test("doctor: a service that was removed by a reload does not vanish at the next restart", async () => {
+Deno.test("doctor: a service that was removed by a reload is not reported as vanished after a restart", async () => {
   const [site, n1] = await Site.start();
   await site.until(reload(n1, { checks: undefined, event_handlers: undefined }, WEB_FILE));
   site.restart(n1);
@@ -92,7 +92,7 @@ Deno.test("doctor: a service that was removed by a reload does not vanish at the
   deepEqual(await site.codes(), []);
 });
 
-Deno.test("doctor: it notes what serf validate warns of, and shows guests only the place", async () => {
+Deno.test("doctor: it notes the warnings of serf validate, and shows guests only their location", async () => {
   const [site, n1] = await Site.start();
   await site.until(reload(n1, { checks: [{ ...WEB_CHECK, tags: { web: "8080/tcp" } }] }, WEB_FILE));
   n1.files.set("/etc/serf/._web.json", "");
@@ -106,7 +106,7 @@ Deno.test("doctor: it notes what serf validate warns of, and shows guests only t
   deepEqual([await site.codes(), site.reached()], [[], ALL]);
 });
 
-Deno.test("doctor: a published port without a socket is a note, with any kind of check", async () => {
+Deno.test("doctor: it notes a published port that nothing listens on, with any kind of check", async () => {
   const [site, n1, n2] = await Site.start();
   await site.suffer("moved-port", n1, 0);
   await site.until(reload(n2, { checks: [{ tags: WEB_CHECK.tags, command: "true" }] }, WEB_FILE));
@@ -129,7 +129,7 @@ Deno.test("doctor: a published port without a socket is a note, with any kind of
   deepEqual([await site.codes(), site.reached()], [[], ALL]);
 });
 
-Deno.test("doctor: a name that a client keeps asking for is a note with the services, until it is corrected", async () => {
+Deno.test("doctor: it notes an unknown DNS name and lists the services, while a client keeps asking for that name", async () => {
   const [site] = await Site.start();
   let name = "_wbe._tcp.serf";
   keepAsking(site, site.lb, () => name);
@@ -144,7 +144,7 @@ Deno.test("doctor: a name that a client keeps asking for is a note with the serv
   deepEqual([site.reached(name), await site.codes()], [ALL, []]);
 });
 
-Deno.test("doctor: unknown names are bounded, and leave out drained services, members and search domains", async () => {
+Deno.test("doctor: the list of unknown DNS names is bounded, and omits drained services, members and search domains", async () => {
   const [site] = await Site.start();
   const ask = (name: string) => {
     for (let i = 0; i < 5; i++) site.lb.platform.askDns(encodeQuery(`${name}.serf`));
@@ -160,7 +160,7 @@ Deno.test("doctor: unknown names are bounded, and leave out drained services, me
   deepEqual([site.lb.agent.inquiries.unknownNames().length, (await asked()).length], [64, 8]);
 });
 
-Deno.test("doctor: a dns_addr that was only reloaded is a warning, and after the restart DNS answers", async () => {
+Deno.test("doctor: it advises a restart if dns_addr was added by a reload, and DNS answers after the restart", async () => {
   const [site, n1, n2] = await Site.start();
   n1.configure(DNS_OPTIONS);
   deepEqual(await site.codes(), ["note edit-pending n1"]);
@@ -177,7 +177,7 @@ Deno.test("doctor: a dns_addr that was only reloaded is a warning, and after the
 });
 
 for (const way of ["rollout", "catch-up"]) {
-  Deno.test(`doctor: a ${way} that hangs is a note in its first minute, whose command lets the host serve again`, async () => {
+  Deno.test(`doctor: it notes a hanging ${way} within a minute, and the suggested command returns the host to DNS`, async () => {
     const [site, n1] = await Site.start();
     n1.deployEnd = "never";
     if (way === "rollout") await site.until(rollOut(site.lb, "v2", [n1]));

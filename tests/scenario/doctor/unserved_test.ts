@@ -32,7 +32,7 @@ async function leave(site: Site, host: Machine): Promise<void> {
 const CALM = ["No problems found", [], undefined];
 const doubt = (trouble: string) => ["There may be a problem", [], `Nothing serves web: ${trouble}.`];
 
-Deno.test("doctor: there may be a problem if one host is drained and the other has left", async () => {
+Deno.test("doctor: it reports a possible problem if one host is drained and the other has left", async () => {
   const [site, n1, n2] = await start();
   await site.until(n1.agent.hostServices.drain(true));
   deepEqual(await summary(site), CALM);
@@ -44,7 +44,7 @@ Deno.test("doctor: there may be a problem if one host is drained and the other h
   deepEqual(await summary(site), CALM);
 });
 
-Deno.test("doctor: there may be a problem if the service is drained on all hosts, or all have left", async () => {
+Deno.test("doctor: it reports a possible problem if the service is drained on all hosts, or all have left", async () => {
   const [site, ...hosts] = await start();
   for (const { agent } of hosts) await site.until(agent.hostServices.drain(true, ["web"]));
   deepEqual(await summary(site), doubt("n1 and n2 are drained"));
@@ -60,7 +60,7 @@ async function reducedLater(site: Site, ms = 11 * 60_000): Promise<string[]> {
   return (diagnosis.remarks ?? []).filter(({ code }) => code === "service-reduced").map(({ text }) => text);
 }
 
-Deno.test("doctor: a host that left stays in a remark until its copy is replaced", async () => {
+Deno.test("doctor: a remark names a host that left until its copy is replaced", async () => {
   const [site, n1, n2] = await start();
   await leave(site, n2);
   // The reboot of the other host is not a replacement.
@@ -73,7 +73,7 @@ Deno.test("doctor: a host that left stays in a remark until its copy is replaced
   deepEqual(await reducedLater(site, 5_000), ["The service web has 1 passing copy: n1 has left."]);
 });
 
-Deno.test("doctor: the hosts that left share one remark, until they are forgotten", async () => {
+Deno.test("doctor: a single remark names all hosts that left, until they are pruned", async () => {
   const [site, ...hosts] = await start();
   for (const host of hosts) await leave(site, host);
   deepEqual(await reducedLater(site), ["The service web has 0 passing copies: n1 and n2 have left."]);
@@ -81,7 +81,7 @@ Deno.test("doctor: the hosts that left share one remark, until they are forgotte
   deepEqual(await reducedLater(site, 5_000), []);
 });
 
-Deno.test("doctor: a host that returns does not replace one that left in its absence", async () => {
+Deno.test("doctor: a returning host does not count as the replacement for one that left in its absence", async () => {
   const [site, n1, n2] = await start();
   await leave(site, n1);
   await site.run(3_000);
