@@ -18,7 +18,7 @@ function misadvertised(address: (cluster: SimCluster<MemberlistLife>) => Address
   return cluster;
 }
 
-Deno.test("wrong advertised address: without a listener, the agent itself logs the address, at a bounded rate", () => {
+Deno.test("wrong advertised address: if nothing listens there, the agent itself logs the address, at a bounded rate", () => {
   const cluster = misadvertised(() => Address.fromHost("127.0.9.9", 7946));
   const { logger } = cluster.node(2);
   const count = logger.count(
@@ -27,7 +27,7 @@ Deno.test("wrong advertised address: without a listener, the agent itself logs t
   ok(count >= 1 && count <= 6, `${count} lines`);
 });
 
-Deno.test("wrong advertised address: if another member uses it, both members and the one that probes log the name of that member", () => {
+Deno.test("wrong advertised address: if it belongs to another member, that member and a probing member log the conflict", () => {
   const cluster = misadvertised((all) => all.node(1).address);
   const at = String(cluster.node(1).address).replaceAll(".", "\\.");
   const probing = new RegExp(`Suspect n2 has failed, no acks received \\(n2 and n1 both advertise ${at}\\)`);

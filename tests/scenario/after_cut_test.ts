@@ -14,7 +14,7 @@ function restart(cluster: SerfCluster, nodes: readonly SerfCluster["nodes"][numb
   }
 }
 
-Deno.test("cut: a member that was cut off for 40 s brings nobody back who is gone, to members that have restarted since", () => {
+Deno.test("partition: a member that was cut off for 40 s does not make departed members reappear on restarted ones", () => {
   for (const seed of SEEDS) {
     const cluster = new SerfCluster({ seed, size: 10 });
     cluster.formAtOnce();
@@ -39,7 +39,7 @@ Deno.test("cut: a member that was cut off for 40 s brings nobody back who is gon
   }
 });
 
-Deno.test("pause: a member that resumes brings nobody back who has crashed meanwhile, to members that have restarted since", () => {
+Deno.test("pause: a member that resumes does not make a crashed member reappear on restarted ones", () => {
   for (const seed of SEEDS.slice(0, 8)) {
     const cluster = new SerfCluster({ seed, size: 8 });
     cluster.formAtOnce();
@@ -62,7 +62,7 @@ Deno.test("pause: a member that resumes brings nobody back who has crashed meanw
   }
 });
 
-Deno.test("cut: members that missed a leave behind a cut list the member as left within 15 s, and not as failed", () => {
+Deno.test("partition: members that missed a leave list the member as left within 15 s after the partition heals", () => {
   for (const seed of SEEDS) {
     const cluster = new SerfCluster({ seed, size: 10 });
     cluster.formAtOnce();
@@ -83,7 +83,7 @@ Deno.test("cut: members that missed a leave behind a cut list the member as left
   }
 });
 
-Deno.test("return: a host has the address of a crashed one, and the name of a member that left: all list it within a second", () => {
+Deno.test("return: a member that left and returns at a crashed member's address is listed as alive within a second", () => {
   for (const seed of SEEDS) {
     const cluster = new SerfCluster({ seed, size: 8 });
     cluster.formAtOnce();
@@ -122,7 +122,7 @@ Deno.test("join: nine agents that start at the same time and join two of them kn
   }
 });
 
-Deno.test("cut: after a failure of the whole network, the members soon exchange their states no more often than before", () => {
+Deno.test("partition: push/pulls return to their normal rate soon after a total network outage", () => {
   const cluster = new SerfCluster({ seed: 1, size: 5 });
   cluster.formAtOnce();
   cluster.runFor(2_000);

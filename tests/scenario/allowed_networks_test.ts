@@ -21,7 +21,7 @@ Deno.test("cluster: allowed networks: a node of another network cannot join, and
   ok(first!.memberlist.counters.addressesRefused >= 2);
 });
 
-Deno.test("cluster: allowed networks: a member of another network is refused, also if an allowed member knows it", () => {
+Deno.test("cluster: allowed networks: a member of another network is refused, even if an allowed member knows it", () => {
   const cluster = memberlistCluster(
     { seed: 2, size: 4 },
     ({ name }) => name === "n1" ? {} : { options: INSIDE },

@@ -61,7 +61,7 @@ Deno.test("serf: name conflict: if the second agent leaves, the first one stays 
   }
 });
 
-Deno.test("serf: name conflict: the first agent can leave while the second one runs, and after its end", () => {
+Deno.test("serf: name conflict: the first agent can leave while the second one runs, and after it has exited", () => {
   for (const afterMs of [2_000, 60_000]) {
     const cluster = new SerfCluster({ seed: 1, size: 10, checked: false });
     cluster.formAtOnce();
@@ -88,7 +88,7 @@ Deno.test("serf: name conflict: two agents without other members both stay", () 
   ok(!twin.life.quit && !node.life.quit);
 });
 
-Deno.test("serf: name conflict: a forged alive message shuts down no agent, alone or with one member that does not respond", () => {
+Deno.test("serf: name conflict: a forged alive message does not shut down an agent that is alone or whose only peer is down", () => {
   for (const size of [1, 2]) {
     const cluster = new SerfCluster({ seed: size, size });
     cluster.form();

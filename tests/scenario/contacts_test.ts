@@ -42,14 +42,17 @@ testSizes("a failed member is contacted until reconnect_timeout", async (size) =
   deepEqual(await site.trafficAtSeed(), SILENCE);
 });
 
-testSizes("neither the member list nor `serf join` leads to a member that left", async (size) => {
-  const site = await joinedByHand(size);
-  await site.leave(site.seedHost);
-  deepEqual(await site.trafficAtSeed(), SILENCE);
-  const join = () => site.until(site.others[0].agent.join([site.seedHost.host], false).catch(() => {}));
-  ok((await trafficAt(site.network, site.seedHost.address, join)).connections > 0);
-  deepEqual(await site.trafficAtSeed(), SILENCE);
-});
+testSizes(
+  "a member that left is not contacted, and a failed `serf join` to it is not retried",
+  async (size) => {
+    const site = await joinedByHand(size);
+    await site.leave(site.seedHost);
+    deepEqual(await site.trafficAtSeed(), SILENCE);
+    const join = () => site.until(site.others[0].agent.join([site.seedHost.host], false).catch(() => {}));
+    ok((await trafficAt(site.network, site.seedHost.address, join)).connections > 0);
+    deepEqual(await site.trafficAtSeed(), SILENCE);
+  },
+);
 
 const REMOVALS = {
   "left": (site) => site.leave(site.seedHost),
@@ -104,7 +107,7 @@ for (const [source, joining] of Object.entries(START_JOINS)) {
     });
   }
 
-  Deno.test(`contacts: ${source} is retried for a successor, even if its predecessor is pruned later`, async () => {
+  Deno.test(`contacts: ${source} is retried for a new member at that address, even if the old one is pruned later`, async () => {
     const site = await SeededCluster.form(2, joining, SHORT);
     const [successor] = site.spares;
     await site.fail(site.seedHost);
@@ -118,7 +121,7 @@ for (const [source, joining] of Object.entries(START_JOINS)) {
   });
 }
 
-Deno.test("contacts: a host name in start_join still leads to its other addresses", async () => {
+Deno.test("contacts: the other addresses of a host name in start_join are still tried after one member left", async () => {
   const site = await SeededCluster.form(2, () => ({ start_join: ["seed"] }));
   await site.leave(site.seedHost);
   site.start(site.spares[0], { retry_join: [] });
@@ -146,7 +149,7 @@ for (
   });
 }
 
-testSizes("the library's `join` is retried by a lone member after its member left", async (size) => {
+testSizes("a lone library member retries its `join` address after the member there left", async (size) => {
   const world = new SimWorld(1, "ipv4", false);
   const time = new VirtualTime(world.clock);
   const settle = async (work) => (await time.run(10_000), work);
@@ -194,7 +197,7 @@ testSizes("mDNS does not contact a member that left, until it is no longer liste
 });
 
 testSizes(
-  "mDNS leaves a failed member to the reconnect, and joins it after reconnect_timeout",
+  "mDNS skips a failed member until reconnect_timeout, and then joins it again",
   async (size) => {
     const site = await discovered(size, SHORT);
     site.unplug(site.seedHost);
@@ -208,7 +211,7 @@ testSizes(
   },
 );
 
-testSizes("without keep_joining, mDNS repeats an address only while the agent is alone", async (size) => {
+testSizes("without keep_joining, mDNS retries an address only while the agent is alone", async (size) => {
   const site = await discovered(size, { ...SHORT, keep_joining: false });
   await site.fail(site.seedHost);
   await site.pass(6 * MINUTE);
@@ -232,18 +235,21 @@ async function outage(site, lengthMs, meanwhile = () => {}) {
   for (const host of site.others) site.start(host);
 }
 
-testSizes("a live member in the snapshot never expires, even if it left unseen", async (size) => {
-  const site = await joinedByHand(size);
-  await outage(site, 60 * MINUTE, () => site.leave(site.seedHost));
-  const searchMs = (size === 2 ? 5 : 15) * MINUTE;
-  await site.pass(searchMs - 90_000);
-  ok(await isContacted(site));
-  deepEqual(await site.trafficAtSeed(), SILENCE);
-  await outage(site, 60 * MINUTE);
-  ok(await isContacted(site));
-});
+testSizes(
+  "a member that the snapshot lists as alive is searched for after each restart, even if it has since left",
+  async (size) => {
+    const site = await joinedByHand(size);
+    await outage(site, 60 * MINUTE, () => site.leave(site.seedHost));
+    const searchMs = (size === 2 ? 5 : 15) * MINUTE;
+    await site.pass(searchMs - 90_000);
+    ok(await isContacted(site));
+    deepEqual(await site.trafficAtSeed(), SILENCE);
+    await outage(site, 60 * MINUTE);
+    ok(await isContacted(site));
+  },
+);
 
-testSizes("the snapshot does not lead to a member that was seen to leave", async (size) => {
+testSizes("a restarted agent does not contact a member that it saw leave", async (size) => {
   const site = await joinedByHand(size);
   await site.leave(site.seedHost);
   await outage(site, 0);
@@ -258,7 +264,7 @@ async function afterFailure(size, options) {
   return site;
 }
 
-testSizes("a failure in the snapshot expires while the cluster is switched off", async (size) => {
+testSizes("a failed member in the snapshot expires while the cluster is switched off", async (size) => {
   const site = await afterFailure(size);
   await outage(site, 5 * MINUTE);
   deepEqual(await site.trafficAtSeed(), SILENCE);
@@ -266,7 +272,7 @@ testSizes("a failure in the snapshot expires while the cluster is switched off",
   match(site.others[0].log, /failed more than reconnect_timeout ago: n0\. .*'serf join'/);
 });
 
-testSizes("a failure in the snapshot expires during the search", async (size) => {
+testSizes("a failed member in the snapshot expires during the search", async (size) => {
   const site = await afterFailure(size);
   await outage(site, 2.5 * MINUTE);
   ok(await isContacted(site));
@@ -274,16 +280,19 @@ testSizes("a failure in the snapshot expires during the search", async (size) =>
 });
 
 for (const [guard, options] of Object.entries(GUARDS)) {
-  testSizes(`with a ${guard}, a failure in the snapshot outlasts a long outage`, async (size) => {
-    const site = await afterFailure(size, options);
-    await outage(site, 60 * MINUTE);
-    ok(await isContacted(site));
-    equal(await site.rebuildSeed(), "n0 n1");
-  });
+  testSizes(
+    `with a ${guard}, a failed member in the snapshot is still contacted after a long outage`,
+    async (size) => {
+      const site = await afterFailure(size, options);
+      await outage(site, 60 * MINUTE);
+      ok(await isContacted(site));
+      equal(await site.rebuildSeed(), "n0 n1");
+    },
+  );
 }
 
 for (const line of ["", "# failed-at: n0 600000\n", "# failed-at: n0 yesterday\n"]) {
-  Deno.test(`contacts: a failure with the time ${JSON.stringify(line)} is dated once`, async () => {
+  Deno.test(`contacts: with the timestamp line ${JSON.stringify(line)}, a failed member's timeout counts from the first restart`, async () => {
     const site = await afterFailure(2);
     const lines = new TextEncoder().encode(`not-alive: n0\n# failed: n0 ${site.seedHost.host}\n${line}`);
     await outage(site, 60 * MINUTE, () => site.others[0].disks.get(SNAPSHOT_PATH).write(lines));
@@ -293,7 +302,7 @@ for (const line of ["", "# failed-at: n0 600000\n", "# failed-at: n0 yesterday\n
   });
 }
 
-Deno.test("contacts: a failure with a time in the future is searched for until reconnect_timeout", async () => {
+Deno.test("contacts: a member whose failure is dated in the future is searched for until reconnect_timeout", async () => {
   const site = await afterFailure(2);
   const line = new TextEncoder().encode("# failed-at: n0 99999999999999\n");
   await outage(site, 60 * MINUTE, () => site.others[0].disks.get(SNAPSHOT_PATH).write(line));
@@ -312,7 +321,7 @@ async function bootBehind(site, behindMs) {
 }
 
 for (const [when, behindMs] of [["in 1970", SIM_EPOCH_MS], ["a month behind", 30 * 24 * 60 * MINUTE]]) {
-  Deno.test(`contacts: a boot with the clock ${when} does not change when a failure expires`, async () => {
+  Deno.test(`contacts: a boot with the clock ${when} does not change when a failed member expires`, async () => {
     const site = await afterFailure(2);
     await bootBehind(site, behindMs);
     await outage(site, 2.5 * MINUTE);
@@ -321,7 +330,7 @@ for (const [when, behindMs] of [["in 1970", SIM_EPOCH_MS], ["a month behind", 30
   });
 }
 
-Deno.test("contacts: a failure in the snapshot expires even if the clock is never set", async () => {
+Deno.test("contacts: a failed member in the snapshot expires even if the clock is never set", async () => {
   const site = await joinedByHand(2);
   site.others[0].process.wallSkewMs = -SIM_EPOCH_MS;
   await site.fail(site.seedHost);
@@ -332,7 +341,7 @@ Deno.test("contacts: a failure in the snapshot expires even if the clock is neve
 });
 
 for (const [guard, options] of [["no key", {}], ["a key", GUARDS.key]]) {
-  Deno.test(`contacts: with ${guard}, the search lasts for the longest timeout by tag`, async () => {
+  Deno.test(`contacts: with ${guard}, the search lasts for the longest reconnect_timeout_by_tag`, async () => {
     const byTag = { "role=pod": "10s", "role=db": "5m" };
     const timeouts = { reconnect_timeout: "20s", reconnect_timeout_by_tag: byTag, tags: { role: "db" } };
     const site = await afterFailure(2, { ...options, ...timeouts });
@@ -344,13 +353,13 @@ for (const [guard, options] of [["no key", {}], ["a key", GUARDS.key]]) {
   });
 }
 
-Deno.test("contacts: a shorter timeout by tag does not shorten the search", async () => {
+Deno.test("contacts: a shorter reconnect_timeout_by_tag does not shorten the search", async () => {
   const site = await afterFailure(2, { reconnect_timeout_by_tag: { "role=pod": "10s" } });
   await outage(site, MINUTE);
   ok(await isContacted(site));
 });
 
-Deno.test("contacts: setting the clock after a boot does not expire a failure", async () => {
+Deno.test("contacts: setting the clock after a boot does not expire a failed member", async () => {
   const site = await afterFailure(2);
   await outage(site, 0);
   await site.pass(1_000);

@@ -184,7 +184,7 @@ function removeForwarder(cluster: Cluster, isSidecar: boolean): void {
   cluster.runFor(30_000);
 }
 
-Deno.test("cluster: death watch: a member whose forwarder is away for 3 seconds is not reported", () => {
+Deno.test("cluster: death watch: a member whose port forwarder is down for 3 seconds is not reported", () => {
   for (const [size, count] of [[2, 5], [3, 5], [10, sized(3, 10)], [50, sized(1, 2)]] as const) {
     for (let seed = 1; seed <= count; seed++) {
       const cluster = restingCluster(seed, size);
@@ -194,7 +194,7 @@ Deno.test("cluster: death watch: a member whose forwarder is away for 3 seconds 
   }
 });
 
-Deno.test("cluster: death watch: a member whose sidecar is away for 3 seconds is reported, unless it has turned the watch off", () => {
+Deno.test("cluster: death watch: a member whose sidecar is down for 3 seconds is reported, unless it has turned the watch off", () => {
   for (const deathWatch of [true, false]) {
     const cluster = memberlistCluster(
       { seed: 1, size: 10 },
@@ -207,7 +207,7 @@ Deno.test("cluster: death watch: a member whose sidecar is away for 3 seconds is
   }
 });
 
-Deno.test("cluster: death watch: a process that ends just after the reset of one stream is reported within three seconds", () => {
+Deno.test("cluster: death watch: a process that exits just after one stream was reset is reported within three seconds", () => {
   const cluster = restingCluster(1, 2);
   const victim = cluster.node(1);
   [...victim.process.connections][0]!.forget("both");

@@ -53,7 +53,7 @@ Deno.test("direct events: each member is sent an event once", () => {
   ok(heard(cluster).every((names) => names.length === 100));
 });
 
-Deno.test("direct events: a link that works only towards the sender costs time, not events", () => {
+Deno.test("direct events: a member gets all events even if packets from the sender cannot reach it", () => {
   const cluster = create();
   const [sender, cutOff] = cluster.nodes;
   cluster.world.faults.cut(sender!.host, cutOff!.host);
@@ -95,7 +95,7 @@ Deno.test("direct events: a forged datagram causes no more datagrams than a real
   deepEqual(heard(cluster), cluster.nodes.map(() => ["forged"]));
 });
 
-Deno.test("direct events: periodic push/pulls leave out the events of the logs, but a join with replay has them", () => {
+Deno.test("direct events: periodic push/pulls omit logged events, but a join with replay delivers them", () => {
   const atRest = traffic(create(1), 300_000).streamBytes;
   const cluster = create(1);
   const joiner = cluster.nodes.at(-1)!;
@@ -109,7 +109,7 @@ Deno.test("direct events: periodic push/pulls leave out the events of the logs, 
 });
 
 for (const aheadBy of [0n, 10n ** 9n]) {
-  Deno.test(`direct events: a member gets the copies of marked events, with a head that is ${aheadBy} ahead`, () => {
+  Deno.test(`direct events: a member gets the events that it missed when the announced Lamport time is ${aheadBy} ahead`, () => {
     const cluster = create();
     const [sender, member] = cluster.nodes;
     const { host } = member!;
@@ -200,7 +200,7 @@ for (const [what, act] of Object.entries(SENDINGS)) {
   });
 }
 
-Deno.test("direct events: gossip ends when the member answers again, or has failed", () => {
+Deno.test("direct events: the sender stops gossiping events once an unreachable member answers again or fails", () => {
   const ends = {
     heal: (cluster) => cluster.world.faults.heal(),
     crash: (cluster) => cluster.node(1).crash(),
@@ -227,7 +227,7 @@ Deno.test("direct events: a single lost ping does not make a member gossip its e
   equal(memberlist.unreached.isEmpty, true);
 });
 
-Deno.test("direct events: of a burst of long events, a member that is cut off from another gossips only the first", () => {
+Deno.test("direct events: a burst of long events needs few connections, even if the sender cannot reach one member over UDP", () => {
   const cluster = new SerfCluster({ seed: 1, size: 10 }, () => ({ options: { userEventBytesMax: 9_000 } }));
   cluster.formAtOnce();
   const { memberlist, life, host } = cluster.node(0);

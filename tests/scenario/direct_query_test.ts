@@ -36,7 +36,7 @@ Deno.test("direct query: only the named members get it, and no query clock advan
   for (const node of cluster.nodes) equal(node.logger.count(/./), 0, node.name);
 });
 
-Deno.test("direct query: after 2000 of them, their target still answers the query of a third member", () => {
+Deno.test("direct query: a member that received 2000 direct queries still answers a query from a third member", () => {
   const cluster = formed(2);
   for (let i = 0; i < 2_000; i++) {
     sendQuery(cluster, cluster.node(0), { filterNodes: ["n1"] });
@@ -46,7 +46,7 @@ Deno.test("direct query: after 2000 of them, their target still answers the quer
   equal(cluster.node(1).countEvents("query"), 2_001);
 });
 
-Deno.test("direct query: with 30 % of the packets lost and 30 % doubled, each of 200 runs exactly once", () => {
+Deno.test("direct query: with 30 % of the packets lost and 30 % duplicated, each of 200 runs exactly once", () => {
   for (const bytes of [10, 20_000]) {
     const cluster = formed(3);
     const params = { filterNodes: ["n1"], timeoutMs: 20_000 };
@@ -61,7 +61,7 @@ Deno.test("direct query: with 30 % of the packets lost and 30 % doubled, each of
   }
 });
 
-Deno.test("direct query: other members relay it if the way to its target is cut, and its deadline stays the same", () => {
+Deno.test("direct query: other members relay it if the link to its target is down, and its deadline stays the same", () => {
   const cluster = formed(4);
   const [asker, target] = [cluster.node(0), cluster.node(1)];
   const endMs = cluster.world.clock.nowMs() + 3_000;
@@ -70,7 +70,7 @@ Deno.test("direct query: other members relay it if the way to its target is cut,
   ok(Math.abs(target.life.queries[0]!.deadlineMs - endMs) < 20);
 });
 
-Deno.test("direct query: one of a burst is relayed to a few silent members, but not to many", () => {
+Deno.test("direct query: in a burst, a query is relayed if a few members are unreachable, but not if many are", () => {
   for (const [silent, answering] of [[2, 12], [6, 6]] as const) {
     const cluster = formed(6, 12);
     const asker = cluster.node(0);
@@ -92,7 +92,7 @@ Deno.test("direct query: it does not run again after a restart of its target, if
   ok(target.logger.count(/dropped query reboot .* may have run here already/) > 0);
 });
 
-Deno.test("direct query: after the receipt, the repeats lack the payload, although the handler is slow", () => {
+Deno.test("direct query: once the target confirms receipt, retries omit the payload, even if the handler is slow", () => {
   const cluster = new SerfCluster({ seed: 6, size: 2 }, () => ({ onQuery: (query) => query.claim() }));
   cluster.formAtOnce();
   cluster.runFor(5_000);
@@ -106,7 +106,7 @@ Deno.test("direct query: after the receipt, the repeats lack the payload, althou
   ok(bytes < 3 * payload.length, `${bytes} bytes`);
 });
 
-Deno.test("direct query: it is gossiped instead for an older member, an unknown one, and more than eight", () => {
+Deno.test("direct query: it is gossiped instead if a target is older or unknown, or if there are more than eight", () => {
   const cluster = formed(7, 10);
   const asker = cluster.node(0);
   removeMark(cluster.node(9));

@@ -22,7 +22,7 @@ function start(seed: number) {
   return { cluster, ask, lacks: (index: number) => !ask().includes(cluster.node(index).address.host) };
 }
 
-Deno.test("dns: a silent host is left out within 3 s in the median, before it counts as failed, and returns", () => {
+Deno.test("dns: an unreachable host leaves DNS in a median of at most 3 s, before it is declared failed, and returns when it recovers", () => {
   const { cluster, ask, lacks } = start(1);
   const timesMs = [];
   for (let trial = 0; trial < 20; trial++) {
@@ -39,7 +39,7 @@ Deno.test("dns: a silent host is left out within 3 s in the median, before it co
   ok(timesMs.sort((a, b) => a - b)[10]! <= 3_000, `${timesMs}`);
 });
 
-Deno.test("dns: the answer follows tags and leaves, and is right with half of the hosts down", () => {
+Deno.test("dns: answers reflect tag changes and leaves, and stay correct with half of the hosts down", () => {
   const { cluster, ask, lacks } = start(2);
   cluster.node(1).life.setTags({});
   cluster.leave(cluster.node(2));

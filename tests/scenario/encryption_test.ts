@@ -159,7 +159,7 @@ for (const [i, next] of NAMES.slice(1).entries()) {
   });
 }
 
-Deno.test("cluster: encryption: members without a key and members that send encrypted do not work together", () => {
+Deno.test("cluster: encryption: members without a key and members that encrypt their messages do not work together", () => {
   const cluster = changing(30, ["without a key", "sending encrypted"]);
   equal(joins(cluster), false);
 });

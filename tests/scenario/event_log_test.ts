@@ -73,7 +73,7 @@ Deno.test("event log: a gap holds later events back for 5 s, is then reported, a
   deepEqual([missed, late], [1, 1]);
 });
 
-Deno.test("event log: a member reports the events that were cut from all logs, and a flood does not displace others", () => {
+Deno.test("event log: a member reports the events that all logs have dropped, and a flood does not evict another sender's event", () => {
   const cluster = create(3, 3, () => ({ options: { userEventBytesMax: 9_216 } }));
   const [a, b, c] = cluster.nodes;
   const gaps = gapsOf(c!);
@@ -91,7 +91,7 @@ Deno.test("event log: a member reports the events that were cut from all logs, a
   ok(gaps[0]!.count < 400);
 });
 
-Deno.test("event log: a joiner gets no earlier event, and with replay the last 512", () => {
+Deno.test("event log: a new member gets no earlier events, or the last 512 if it joins with replay", () => {
   const cluster = create(5, 3);
   const [a, b, , plain, replaying] = cluster.nodes;
   const old = send(a!, "old", 700);
@@ -107,7 +107,7 @@ Deno.test("event log: a joiner gets no earlier event, and with replay the last 5
   for (const { life } of cluster.nodes) equal(life.serf.events.missed.size, 0);
 });
 
-Deno.test("event log: a member that joins during a partition sends to both sides", () => {
+Deno.test("event log: events from a member that joined during a partition reach the other side afterwards", () => {
   const cluster = create(4, 3);
   const [a, , c, joiner] = cluster.nodes;
   cluster.partition([[0, 1, 3], [2]]);
@@ -143,7 +143,7 @@ for (const [from, to] of [[0, 3], [3, 0]] as const) {
   });
 }
 
-Deno.test("event log: a coalescing event is newer than those before it, also after a sender whose clock is a year ahead", () => {
+Deno.test("event log: a new coalescing event is not outdated, even if an earlier sender's clock is a year ahead", () => {
   const cluster = create(4, 3);
   const [a, b, c, joiner] = cluster.nodes;
   const { process } = a!;
@@ -162,7 +162,7 @@ Deno.test("event log: a coalescing event is newer than those before it, also aft
   deepEqual(c!.life.userEvents.map(({ isOutdated }) => isOutdated), [false, false, false]);
 });
 
-Deno.test("event log: replies wait only while more than 1 MiB has reached no other member", () => {
+Deno.test("event log: acknowledgments are delayed only while more than 1 MiB of events has reached no other member", () => {
   const cluster = create(3);
   const a = cluster.node(0);
   let answered = 0;
@@ -175,7 +175,7 @@ Deno.test("event log: replies wait only while more than 1 MiB has reached no oth
   equal(answered, 3_000);
 });
 
-Deno.test("event log: a member without reachable members replies at once, and ends its hand-over", () => {
+Deno.test("event log: a member with no reachable peers acknowledges events and finishes its handover at once", () => {
   const cluster = create(2);
   const a = cluster.node(0);
   let answered = 0;
@@ -188,7 +188,7 @@ Deno.test("event log: a member without reachable members replies at once, and en
   deepEqual([answered, isHandedOver], [3_000, true]);
 });
 
-Deno.test("event log: a burst is delivered in portions that the queues of streams can hold", () => {
+Deno.test("event log: a burst is delivered in batches that fit into the queue of an event stream", () => {
   const cluster = create(3);
   send(cluster.node(0), "e", 3_000);
   cluster.runFor(1_000);
@@ -199,7 +199,7 @@ Deno.test("event log: a burst is delivered in portions that the queues of stream
   }
 });
 
-Deno.test("event log: events outside of the ring expire after an hour, and positions stay, without a repeat or a gap", () => {
+Deno.test("event log: all but the last 512 events expire after an hour, without causing a repeat or a gap", () => {
   const slow = { probeIntervalMs: 600_000, pushPullIntervalMs: HOUR_MS };
   const cluster = create(2, 2, () => ({ memberlist: slow }));
   const [a, b] = cluster.nodes;
@@ -217,7 +217,7 @@ Deno.test("event log: events outside of the ring expire after an hour, and posit
 });
 
 for (const absence of ["was down", "was cut off", "was cut off and restarts"] as const) {
-  Deno.test(`event log: after four days, a member that ${absence} gets no event of a continuing log twice`, () => {
+  Deno.test(`event log: after four days, a member that ${absence} gets exactly the events that it missed`, () => {
     const { files } = withDisks();
     const slow = { probeIntervalMs: 600_000, pushPullIntervalMs: HOUR_MS };
     const options = { reconnectIntervalMs: HOUR_MS };
@@ -242,7 +242,7 @@ for (const absence of ["was down", "was cut off", "was cut off and restarts"] as
   });
 }
 
-Deno.test("event log: the journal and the positions reach the disk together, and a torn line counts for neither", () => {
+Deno.test("event log: after a torn write, the last event is missing from the journal, and is delivered again", () => {
   const { diskOf, files } = withDisks();
   const cluster = create(2, 2, (node) => ({
     ...files(node),
@@ -262,7 +262,7 @@ Deno.test("event log: the journal and the positions reach the disk together, and
   deepEqual(heard(b!), ["second0"]);
 });
 
-Deno.test("event log: the positions are discarded if an older program has advanced the snapshot", () => {
+Deno.test("event log: no event is lost or repeated when a member is downgraded and upgraded again", () => {
   const { files } = withDisks();
   let isOlder = false;
   const cluster = create(
@@ -285,7 +285,7 @@ Deno.test("event log: the positions are discarded if an older program has advanc
   restart(false, "upgraded");
 });
 
-Deno.test("event log: after a leave without rejoin_after_leave, a member starts anew", () => {
+Deno.test("event log: after a leave without rejoin_after_leave, a member skips the events sent in its absence", () => {
   const cluster = create(3, 3, withDisks().files);
   const [a, b] = cluster.nodes;
   send(a!, "before");
@@ -302,7 +302,7 @@ Deno.test("event log: after a leave without rejoin_after_leave, a member starts 
   deepEqual([heard(b!), b!.life.serf.events.missed.size], [["after0"], 0]);
 });
 
-Deno.test("event log: a cluster gets the last 512 of the events that a joiner has sent while it was alone", () => {
+Deno.test("event log: a cluster gets the last 512 events that a new member sent while it was alone", () => {
   const cluster = create(3, 2);
   const [a, b, joiner] = cluster.nodes;
   joiner!.start();
@@ -318,7 +318,7 @@ Deno.test("event log: a cluster gets the last 512 of the events that a joiner ha
   }
 });
 
-Deno.test("event log: a member whose snapshot is from another cluster does not fetch the past of its new one", () => {
+Deno.test("event log: a member whose snapshot is from another cluster gets at most 512 old events", () => {
   const cluster = create(4, 2, withDisks().files);
   const [a, , old, mover] = cluster.nodes;
   form(cluster, [old!, mover!]);
@@ -332,7 +332,7 @@ Deno.test("event log: a member whose snapshot is from another cluster does not f
   equal(mover!.life.serf.events.missed.size, 0);
 });
 
-Deno.test("event log: two members that restart without snapshots and meet each other first do not fetch the past", () => {
+Deno.test("event log: two members that restart without snapshots and meet each other first get at most 512 old events", () => {
   const cluster = create(4);
   const [a, , c, d] = cluster.nodes;
   send(a!, "e", 900);
@@ -347,7 +347,7 @@ Deno.test("event log: two members that restart without snapshots and meet each o
   }
 });
 
-Deno.test("event log: a member that is paused with an open gap fills it before it reports anything", () => {
+Deno.test("event log: a member that is paused while it lacks events fetches them, and reports none as missed", () => {
   const cluster = create(3);
   const [a, , c] = cluster.nodes;
   const sent = send(a!, "e", 2_000);
@@ -357,7 +357,7 @@ Deno.test("event log: a member that is paused with an open gap fills it before i
   deepEqual([heard(c!), c!.life.serf.events.missed.size], [sent, 0]);
 });
 
-Deno.test("event log: a joiner gets no earlier event, also if its first contact is alone and just started", () => {
+Deno.test("event log: a new member gets no earlier events, even if its first contact is alone and has just started", () => {
   const cluster = create(4, 2);
   const [a, b, lone, joiner] = cluster.nodes;
   send(a!, "old", 20);
@@ -370,7 +370,7 @@ Deno.test("event log: a joiner gets no earlier event, also if its first contact 
   deepEqual(heard(joiner!), fresh);
 });
 
-Deno.test("event log: a replay has an event with a low Lamport time that only a later joiner has delivered", () => {
+Deno.test("event log: a replay includes an event with a low Lamport time that only a later member received", () => {
   const cluster = create(4, 1);
   const [first, holder, sender, replaying] = cluster.nodes;
   send(first!, "old", 5);
@@ -410,7 +410,7 @@ Deno.test("event log: a member that knew only older members skips nothing when i
   deepEqual(heard(member!), sent);
 });
 
-Deno.test("event log: a member that hears late of an older cluster still gets the event of an older sender", () => {
+Deno.test("event log: a member that learns its cluster's ID late still gets an event from an older agent", () => {
   const cluster = create(3, 1, ({ name }) => name === "n2" ? { memberlist: { delegateProtocol: 2 } } : {});
   const [first, member, older] = cluster.nodes;
   for (const node of [member!, older!]) {

@@ -92,7 +92,7 @@ Deno.test("serf: most of 2000 events that are sent at once arrive, not only the 
   for (const node of cluster.nodes) ok(names(node).length > 1000, `${node.name}: ${names(node).length}`);
 });
 
-Deno.test("serf: the events in a packet of HashiCorp's agents, longest first, are delivered in order; those in a truncated packet too, without the last one", () => {
+Deno.test("serf: events that are packed longest first, as by HashiCorp's agents, are delivered in order, even from a truncated packet", () => {
   const packet = new MsgpackWriter();
   encodeCompound(
     packet,
@@ -255,7 +255,7 @@ Deno.test("serf: query: a shutdown ends a running query", () => {
   throws(() => serf.userEvent("e", new Uint8Array(0), true), { name: "StateError" });
 });
 
-Deno.test("serf: event: an event of a new member does not wait until it has gossiped all members that it has learned", () => {
+Deno.test("serf: event: a new member's event does not wait behind its gossip about the other members", () => {
   const cluster = new SerfCluster({ seed: 1, size: 101 });
   const newcomer = cluster.node(100);
   cluster.formAtOnce(cluster.nodes.slice(0, 100));

@@ -17,7 +17,7 @@ function flood(cluster: SerfCluster, nodes: SerfCluster["nodes"]): void {
   world.clock.arm(timer, 0);
 }
 
-Deno.test("forged pings: a partition heals within seconds all the same", () => {
+Deno.test("forged pings: a partition still heals within seconds", () => {
   for (let seed = 1; seed <= 3; seed++) {
     const cluster = new SerfCluster({ seed, size: 4, checked: false });
     cluster.formAtOnce();

@@ -76,7 +76,7 @@ const TIMES: readonly (readonly [text: string, ...lTimes: bigint[]])[] = [
 ];
 
 for (const [text, ...lTimes] of TIMES) {
-  Deno.test(`Lamport times: events, queries and force-leave work after forged messages with the time ${text}, also after a restart`, () => {
+  Deno.test(`Lamport times: events, queries and force-leave work after forged messages with the time ${text}, even after a restart`, () => {
     const disks = Array.from({ length: 5 }, () => new SimDisk());
     const cluster = new SerfCluster(
       // Clocks wrap to 0 after 2^64-1. The checker of invariants would report this.

@@ -63,7 +63,7 @@ Deno.test("cluster: leave: nodes that left are erased after some time", () => {
   ok(cluster.settles(() => cluster.allSee(leaver, "unknown")), cluster.describe());
 });
 
-Deno.test("cluster: leave: an old alive message does not make a node alive again that left", () => {
+Deno.test("cluster: leave: an old alive message does not revive a node that left", () => {
   const cluster = memberlistCluster({ seed: 6, size: 8 });
   cluster.form();
   cluster.world.faults.setEverywhere({ duplicateRatio: 0.5, reorderRatio: 0.5, reorderDelayMs: 3000 });

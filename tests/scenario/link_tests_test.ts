@@ -30,7 +30,7 @@ function clusterWith(fault: "datagrams" | "connections" | "none", isReverse = fa
   return cluster;
 }
 
-Deno.test("cluster: the check of a good link ends at once, with round-trip times and the full size", () => {
+Deno.test("cluster: the test of a healthy link finishes quickly, and reports round-trip times and the full packet size", () => {
   const { to, address, udpBytes, udpBytesMax, tcpError, udpMs, tcpMs, lastedMs } = check(clusterWith("none"));
   deepEqual([to, address, udpBytes, udpBytesMax, tcpError], ["n1", "10.0.0.2:7946", 1400, 1400, ""]);
   ok(udpMs! > 0 && udpMs! < 2 && tcpMs! > 0 && tcpMs! < 10 && lastedMs < 500);
@@ -46,13 +46,13 @@ Deno.test("cluster: a link test finds blocked UDP in either direction, and TCP t
   equal(tcpError, "dial tcp 10.0.0.2:7946: connect: connection refused");
 });
 
-Deno.test("cluster: a link test notices a refusal that takes longer than its last ping has time", () => {
+Deno.test("cluster: a link test reports a refused connection, even if the refusal comes after its last ping times out", () => {
   const cluster = clusterWith("connections");
   cluster.world.faults.setEverywhere({ latencyMs: 400 });
   equal(check(cluster).tcpError, "dial tcp 10.0.0.2:7946: connect: connection refused");
 });
 
-Deno.test("cluster: a link test finds the largest datagram that passes, also with encryption", () => {
+Deno.test("cluster: a link test finds the largest datagram that passes, even with encryption", () => {
   for (const keyring of [undefined, new Keyring([KEY])]) {
     const cluster = formedCluster(3, () => ({ keyring }));
     for (const limit of [1_400, 1_399, 1_299, 1_100, 999, 575]) {
@@ -73,7 +73,7 @@ Deno.test("cluster: with 10 % packet loss, 98 of 100 link tests find the full si
   ok(full >= 98, `${full}`);
 });
 
-Deno.test("cluster: checks of one member share their result; of other members, 64 run at once", () => {
+Deno.test("cluster: concurrent link tests of one member share a result, and at most 64 members are tested at once", () => {
   const cluster = formedCluster(67);
   const { serf } = cluster.node(0).life;
   const results: (LinkTest | undefined)[] = [];

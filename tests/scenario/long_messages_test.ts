@@ -39,7 +39,7 @@ function expectOnce(cluster: SerfCluster, name: string): void {
 }
 
 for (const size of [2, 10, 100]) {
-  Deno.test(`long event: all of ${size} members have an event of 9000 bytes as soon as a short one, and once`, () => {
+  Deno.test(`long event: 9000 bytes reach each of ${size} members once, in at most three times as long as a short event`, () => {
     const cluster = formed(1, size);
     const shortMs = spread(cluster, "short", 100);
     const longMs = spread(cluster, "long", 9_000);
@@ -76,7 +76,7 @@ Deno.test("long event: members that the sender cannot reach get the event from o
   }
 });
 
-Deno.test("long event: the event reaches all members if the sender ends after 2 ms", () => {
+Deno.test("long event: the event reaches all members if the sender exits after 2 ms", () => {
   const cluster = formed(3, 100);
   cluster.node(0).life.serf.userEvent("long", payload(9_000), false);
   cluster.runFor(2);
@@ -87,7 +87,7 @@ Deno.test("long event: the event reaches all members if the sender ends after 2 
   for (const node of cluster.running) deepEqual(names(node), ["long"], node.name);
 });
 
-Deno.test("long event: 20 events in quick succession arrive in this order, also when a third of the members hangs", () => {
+Deno.test("long event: 20 events in quick succession arrive in this order, even when a third of the members hangs", () => {
   const cluster = formed(4, 30);
   const sent = Array.from({ length: 20 }, (_, i) => `${i}`);
   cluster.partition([[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19], [
@@ -107,7 +107,7 @@ Deno.test("long event: 20 events in quick succession arrive in this order, also 
   for (const node of cluster.nodes.slice(0, 20)) deepEqual(names(node), sent, node.name);
 });
 
-Deno.test("long event: each member sends an event at most as often as the transmit limit, except the first", () => {
+Deno.test("long event: the transmit limit bounds the number of copies that the cluster sends", () => {
   const size = 50;
   const cluster = formed(5, size);
   const { counters } = cluster.world.network;

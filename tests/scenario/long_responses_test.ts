@@ -34,7 +34,7 @@ Deno.test("long response: 200 queries in a row are all answered", () => {
   equal(answered(Array.from({ length: 200 }, () => ask(cluster, cluster.node(0), TO_N1, "2000"))), 200);
 });
 
-Deno.test("long response: 100 at once all arrive, also if the member can open only a few connections", () => {
+Deno.test("long response: 100 at once all arrive, even if the member can open only a few connections", () => {
   for (const streamsMax of [LIBRARY_STREAMS_MAX, 10]) {
     const cluster = formed(2, streamsMax);
     const results = askAtOnce(cluster, 100, 17_000);
@@ -44,7 +44,7 @@ Deno.test("long response: 100 at once all arrive, also if the member can open on
   }
 });
 
-Deno.test("long response: on a slow link, the asker gets each one or learns that it is lost", () => {
+Deno.test("long response: on a slow link, the querying member gets each one or learns that it is lost", () => {
   const cluster = formed(3);
   cluster.world.faults.setEverywhere({ latencyMs: 50 });
   const results = askAtOnce(cluster, 100, 2_000, 1_000);
@@ -57,7 +57,7 @@ Deno.test("long response: on a slow link, the asker gets each one or learns that
   ok(cluster.node(1).logger.count(/response to n0: it did not get its turn before the deadline/) > 0);
 });
 
-Deno.test("long response: the asker learns at once why one is not sent", () => {
+Deno.test("long response: the querying member learns at once why a response was not sent", () => {
   const cluster = formed(4);
   const asker = cluster.node(0);
   const tooLong = ask(cluster, asker, { requestAck: true, filterNodes: ["n1"] }, "70000");
@@ -69,7 +69,7 @@ Deno.test("long response: the asker learns at once why one is not sent", () => {
   ok(tooLong.tookMs < 100 && refused.tookMs < 100);
 });
 
-Deno.test("long response: an asker that does not read fills only its own share of the queue", () => {
+Deno.test("long response: a querying member that does not read fills only its own share of the queue", () => {
   const cluster = formed(5);
   cluster.world.faults.cut(cluster.node(1).host, cluster.node(0).host, CutKind.exchanges);
   const results = askAtOnce(cluster, 200, 60_000, 500);
@@ -86,7 +86,7 @@ Deno.test("long response: an asker that does not read fills only its own share o
   );
 });
 
-Deno.test("long response: an older asker gets it without an announcement", () => {
+Deno.test("long response: an older member gets it without an announcement", () => {
   const cluster = formed(6);
   const asker = cluster.node(0);
   removeMark(asker);
@@ -96,7 +96,7 @@ Deno.test("long response: an older asker gets it without an announcement", () =>
   equal(ask(cluster, asker, TO_N1, "2000").lost, undefined);
 });
 
-Deno.test("long query: it reaches all of 40 members, although its sender can open only 26 large writes", () => {
+Deno.test("long query: it reaches all 40 members, although its sender is limited to 26 large writes at a time", () => {
   const cluster = formed(7, LIBRARY_STREAMS_MAX, 40);
   // Only the sender can reach the others.
   for (const from of cluster.nodes.slice(1)) {

@@ -15,7 +15,7 @@ function rememberingCluster(): { cluster: SimCluster<SerfLife>; past: (name: str
   return { cluster, past: (name) => cluster.node(0).life.history!.of(name) };
 }
 
-Deno.test("cluster: a healthy member is remembered with round-trip times and its last ping", () => {
+Deno.test("cluster: the member history records a healthy member's round-trip times and last ping", () => {
   const { cluster, past } = rememberingCluster();
   cluster.runFor(10_000);
   const { roundTripMs, roundTripMaxMs, heardAtMs, seenFrom, failures, accusers, udpFailedAtMs } = past("n1");
@@ -24,7 +24,7 @@ Deno.test("cluster: a healthy member is remembered with round-trip times and its
   deepEqual([seenFrom, failures, accusers, udpFailedAtMs], ["", 0, [], 0]);
 });
 
-Deno.test("cluster: a member that fails and returns is remembered with its accusers, and the error over TCP", () => {
+Deno.test("cluster: the member history records a failure, who suspected it, the TCP error and the return", () => {
   const { cluster, past } = rememberingCluster();
   const failed = cluster.node(1);
   failed.crash();
@@ -40,7 +40,7 @@ Deno.test("cluster: a member that fails and returns is remembered with its accus
   equal(past("n1").returns, 1);
 });
 
-Deno.test("cluster: a refuted suspicion is remembered", () => {
+Deno.test("cluster: the member history records a refuted suspicion", () => {
   const { cluster, past } = rememberingCluster();
   const hosts = cluster.nodes.map(({ host }) => host);
   for (const host of [hosts[0]!, hosts[2]!]) cluster.world.faults.cut(host, hosts[1]!, CutKind.all);
@@ -50,7 +50,7 @@ Deno.test("cluster: a refuted suspicion is remembered", () => {
   equal(past("n1").failures, 0);
 });
 
-Deno.test("cluster: senders with another key, and without one, are remembered", () => {
+Deno.test("cluster: the member history records senders with a different key or no key", () => {
   for (const key of [new Uint8Array(32).fill(9), undefined]) {
     const cluster = serfCluster(2, ({ name }) => ({
       keyring: name === "n0" ? new Keyring([KEY]) : key && new Keyring([key]),

@@ -17,7 +17,7 @@ function tagsOf(bytes: number): Map<string, string> {
   return tags;
 }
 
-Deno.test("cluster: a member is known as modern without tags, and with tags of any size", () => {
+Deno.test("cluster: members detect a peer's support for our extensions, with no tags or tags of any size", () => {
   const cluster = formed(
     1,
     3,
@@ -33,7 +33,7 @@ Deno.test("cluster: a member is known as modern without tags, and with tags of a
   equal(cluster.node(2).life.serf.member("n0")!.versions.pMin, 1);
 });
 
-Deno.test("cluster: a member with Serf protocol 2 is not modern, and keeps its role", () => {
+Deno.test("cluster: a member with Serf protocol 2 does not announce our extensions, and keeps its role", () => {
   const options = { tags: new Map([["role", "r".repeat(512)]]) };
   const cluster = formed(
     2,
@@ -44,7 +44,7 @@ Deno.test("cluster: a member with Serf protocol 2 is not modern, and keeps its r
   deepEqual(cluster.node(0).life.serf.member("n1")!.tags, options.tags);
 });
 
-Deno.test("cluster: all members follow a rollback without a member event, and the upgrade after it", () => {
+Deno.test("cluster: all members notice a peer's downgrade and upgrade, without a member-update event", () => {
   const cluster = formed(3, 4, () => ({ options: { tags: tagsOf(100) } }));
   const node = cluster.node(1);
   cluster.clearEvents();

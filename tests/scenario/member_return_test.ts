@@ -5,7 +5,7 @@ import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { seeds } from "../support/size.ts";
 
-Deno.test("return: a member is cured of a wrong advertised address, and crashes 60 s later: all report a failure, not a leave", () => {
+Deno.test("return: a crash 60 s after a wrong advertised address was fixed is reported as a failure, not a leave", () => {
   for (const seed of seeds(4, 30)) {
     const cluster: SerfCluster = new SerfCluster({ seed, size: 9 }, ({ name, lives }) => ({
       memberlist: PROFILES.local,

@@ -187,7 +187,7 @@ Deno.test("move: a new member at the address of a crashed one does not keep the 
   }
 });
 
-Deno.test("move: a member that starts at the new address before it ends at the old one stays, and is listed soon", () => {
+Deno.test("move: an agent that starts at its new address before the old agent exits keeps running, and is listed soon", () => {
   for (const overlapMs of [100, 1_000, 2_500]) {
     const cluster = running(overlapMs, 8);
     const old = cluster.node(3);
@@ -213,7 +213,7 @@ function startAtBoth(cluster: SerfCluster, member: Member, to: Address): void {
 }
 
 for (const size of [2, 3, 6, 20]) {
-  Deno.test(`move: among ${size} members, a member that still answers at its old address is no second agent`, () => {
+  Deno.test(`move: among ${size} members, a member that still answers at its old address causes no name conflict`, () => {
     for (const seed of seeds(3, 10)) {
       const cluster = running(seed, size);
       const member = cluster.node(size - 1);

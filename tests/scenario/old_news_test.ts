@@ -15,7 +15,7 @@ function formed(seed: number, checked = true): SerfCluster {
   return cluster;
 }
 
-Deno.test("a force-leave of a running member at the end of a cut is no leave for the members that were cut off", () => {
+Deno.test("members that were cut off report no leave if a running member is forced to leave as the partition heals", () => {
   for (const seed of SEEDS) {
     const cluster = formed(seed);
     cluster.partition([[4, 5], [0, 1, 2, 3]]);
@@ -37,7 +37,7 @@ Deno.test("a force-leave of a running member at the end of a cut is no leave for
   }
 });
 
-Deno.test("a member that sleeps through a crash does not bring the member back, and a restart does", () => {
+Deno.test("a crashed member is revived by its own restart, but not by a peer that was paused during the crash", () => {
   for (const seed of SEEDS) {
     const cluster = formed(seed);
     const crashed = cluster.node(4);
@@ -59,7 +59,7 @@ Deno.test("a member that sleeps through a crash does not bring the member back, 
   }
 });
 
-Deno.test("a restart frees a member from a forged incarnation, above which it can announce nothing", () => {
+Deno.test("after a restart, a member can change its tags even if a forged message exhausted its incarnation numbers", () => {
   const cases = [
     ["a silent end", suspect("n4", 0xfffffffe, "n0"), true],
     ["a crash", suspect("n4", 0xfffffffd, "n0"), false],

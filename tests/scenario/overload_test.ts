@@ -151,7 +151,7 @@ function keepStalling(cluster: SerfCluster, index: number, stallMs: number): voi
 }
 
 for (const [size, stallMs] of [[4, 300], [10, 500]]) {
-  Deno.test(`overload: one of ${size} that stalls for ${stallMs} ms reports a dead host soon after the others`, () => {
+  Deno.test(`overload: among ${size} members, one that stalls for ${stallMs} ms reports a dead host soon after the others`, () => {
     for (const seed of seeds(4, 30)) {
       const cluster = new SerfCluster({ seed, size, checked: false, traced: false });
       cluster.formAtOnce();

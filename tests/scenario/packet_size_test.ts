@@ -35,7 +35,7 @@ Deno.test("packet size: a burst of events loses packets in a tunnel with an MTU 
   ok(cluster.world.network.counters.packetsLost > 10);
 });
 
-Deno.test("packet size: no packet of events, queries or responses is larger than the option says", () => {
+Deno.test("packet size: no packet of events, queries or responses is larger than the configured size", () => {
   for (let bytes = 576; bytes <= 1_400; bytes += sized(309, 103)) {
     const size = bytes % 2 === 0 ? 6 : GOSSIPING;
     const cluster = behindTunnel(bytes, bytes, size);

@@ -36,7 +36,7 @@ Deno.test("serf: query end: a member that neither responds nor declines is await
   equal(ask(cluster, cluster.node(0), { timeoutMs: 777.5 }).tookMs, 777.5);
 });
 
-Deno.test("serf: query end: a member that declined after its last claim is not awaited any longer", () => {
+Deno.test("serf: query end: a member that claims a query and then declines it is no longer awaited", () => {
   const cluster = formed(42, 3, ({ name }) => name !== "n1" ? {} : { onQuery: (query) => query.claim() });
   const result = sendQuery(cluster, cluster.node(0));
   cluster.runFor(1000);

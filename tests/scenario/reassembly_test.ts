@@ -102,7 +102,7 @@ Deno.test("reassembly: an agent with another name at a remembered address is not
 for (
   const options of [{ keep_joining: false }, { rejoin_after_leave: false }, { reconnect_timeout: "20s" }]
 ) {
-  Deno.test(`reassembly: no search and no warning after 40 s with ${JSON.stringify(options)}`, async () => {
+  Deno.test(`reassembly: a host neither searches nor warns after 40 s with ${JSON.stringify(options)}`, async () => {
     const { site, shutDown, boot, hosts: [a, b] } = await formed(2, options);
     await shutDown(a, b);
     await boot(a);
@@ -124,7 +124,7 @@ Deno.test("reassembly: force-leave dismisses the warning for good", async () => 
 });
 
 for (const [minutes, members] of [[13, "n0 n1 n2"], [17, "n0 n1"]] as const) {
-  Deno.test(`reassembly: with a host that returns ${minutes} minutes after the first peer, the cluster is ${members}`, async () => {
+  Deno.test(`reassembly: if the third host returns ${minutes} minutes after the second, the first lists ${members} as alive`, async () => {
     const { site, shutDown, boot, hosts: [a, b, c] } = await formed(3);
     await shutDown(a, b, c);
     await boot(a, 20 * MINUTE);
@@ -191,7 +191,7 @@ Deno.test("reassembly: a host does not warn after the peer that it found has lef
   equal(statusOf(a), "n0 is healthy.");
 });
 
-Deno.test("reassembly: the search reaches a member behind 20 newer entries", async () => {
+Deno.test("reassembly: the search reaches a member even if the snapshot has 20 newer entries", async () => {
   const { site, shutDown, boot, hosts: [a, b] } = await formed(2);
   await shutDown(a, b);
   const lines = Array.from({ length: 20 }, (_, i) => `alive: gone${i} ${site.address(100 + i)}\n`);

@@ -30,7 +30,7 @@ function routeOf(cluster: SerfCluster, bytes = 10, limitMs = 3_000): string {
   return Object.keys(before).find((route) => serf.events.sentByRoute[route] > before[route]);
 }
 
-Deno.test("relayed events: a healthy cluster needs two hops and two copies", () => {
+Deno.test("relayed events: in a healthy cluster, 99 % arrive within 5 ms, with little traffic", () => {
   const { delayMs, bytes } = netSpread({ ...PLAN, seed: 1 });
   ok(delayMs <= 5 && bytes <= 550, `${delayMs} ms, ${bytes} bytes`);
 });
@@ -56,7 +56,7 @@ Deno.test("relayed events: 200 a second need almost no connections", () => {
   }
 });
 
-Deno.test("relayed events: the route follows the cluster's size and recent packet loss", () => {
+Deno.test("relayed events: the route depends on the cluster's size and recent packet loss", () => {
   const cluster = create(33);
   equal(routeOf(cluster), "relayed");
   cluster.world.faults.cut(cluster.node(0).host, ANY_HOST, CutKind.datagrams);

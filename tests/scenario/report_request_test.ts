@@ -32,11 +32,11 @@ function ask(cluster: SimCluster<SerfLife>, name: string): string {
   return results[0]!;
 }
 
-Deno.test("cluster: a member answers a report request, also when the cluster is encrypted", () => {
+Deno.test("cluster: a member answers a report request, even when the cluster is encrypted", () => {
   for (const isEncrypted of [false, true]) equal(ask(reportingCluster(isEncrypted), "n1"), "n1: state?");
 });
 
-Deno.test("cluster: a member without reports acknowledges the request", () => {
+Deno.test("cluster: a member that does not support reports answers a request without a report", () => {
   equal(ask(reportingCluster(), "n2"), "no report");
 });
 

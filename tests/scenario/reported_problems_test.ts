@@ -28,7 +28,7 @@ const leave = (cluster: SerfCluster, node: SimNode<SerfLife>) => {
   node.shutdown();
 };
 
-Deno.test("reported as serf#333: after a full outage in which one node failed after the other, the nodes rejoin by themselves, in any order", () => {
+Deno.test("reported as serf#333: after a full outage in which the nodes failed one at a time, they rejoin by themselves, in any order", () => {
   const cluster = snapshotCluster(1, 5);
   cluster.form();
   cluster.runFor(3_000);
@@ -117,7 +117,7 @@ Deno.test("reported as consul#9962: after many prunes during joins and leaves, g
   ok(cluster.membersConverged(), cluster.describeMembers());
 });
 
-Deno.test("reported as serf#465: events from before a restart are not delivered again, from whichever node they come first", () => {
+Deno.test("reported as serf#465: events from before a restart are not delivered again, whichever node sends them first", () => {
   const cluster = snapshotCluster(10, 5);
   cluster.form();
   const sender = cluster.node(0).life.serf;

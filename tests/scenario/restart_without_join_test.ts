@@ -41,7 +41,7 @@ Deno.test("serf: restart without a join: the node delivers old user events only 
   }
 });
 
-Deno.test("serf: restart without a join: a file that is no snapshot does not bring old user events back", () => {
+Deno.test("serf: restart without a join: a file that is not a snapshot does not bring old user events back", () => {
   const disk = new SimDisk();
   disk.content = new TextEncoder().encode("{}");
   const { cluster, node } = restarted(1, 3, false, disk);
@@ -50,21 +50,21 @@ Deno.test("serf: restart without a join: a file that is no snapshot does not bri
   deepEqual(node.life.userEvents, []);
 });
 
-Deno.test("serf: restart without a join: the node finds all members, also if it first hears of only one", () => {
+Deno.test("serf: restart without a join: the node finds all members, even if it first hears of only one", () => {
   const { cluster, node } = restarted(2, 10);
   cluster.node(0).life.setTags({ role: "web" });
   ok(cluster.runUntil(() => node.life.serf.members().length > 1, 3_000));
   ok(cluster.runUntil(() => cluster.membersConverged(), 3_000), cluster.describeMembers());
 });
 
-Deno.test("serf: restart without a join: the leave of the node counts, also directly after its restart", () => {
+Deno.test("serf: restart without a join: a node that leaves right after its restart is listed as left", () => {
   const { cluster, node } = restarted(3, 5);
   cluster.runFor(2_000);
   cluster.leave(node);
   ok(cluster.runUntil(() => cluster.allSeeMember(node, "left"), 5_000), cluster.describeMembers());
 });
 
-Deno.test("serf: restart without a join: the node gets the Lamport times, also if gossip has told it all members", () => {
+Deno.test("serf: restart without a join: the node does a push/pull even if it learned of all members through gossip", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const { cluster, node } = restarted(seed, 2);
     cluster.node(0).life.setTags({ role: "web" });

@@ -98,7 +98,7 @@ Deno.test("serf: crash: the member is failed, not left, and alive again after it
   ok(cluster.settles(() => cluster.membersConverged()), cluster.describeMembers());
 });
 
-Deno.test("serf: force-leave: a failed member is left on all nodes", () => {
+Deno.test("serf: force-leave: a failed member is listed as left on all nodes", () => {
   const cluster = new SerfCluster({ seed: 4, size: 8 });
   cluster.form();
   const node = cluster.node(5);
@@ -141,7 +141,7 @@ Deno.test("serf: prune: a failed member is erased on all nodes, and can join aga
   ok(cluster.settles(() => cluster.membersConverged()), cluster.describeMembers());
 });
 
-Deno.test("serf: prune: a live member that another program prunes is a member again on all nodes", () => {
+Deno.test("serf: prune: a live member that another program prunes is listed again on all nodes", () => {
   const cluster = new SerfCluster({ seed: 16, size: 8 });
   cluster.form();
   cluster.runFor(3000);

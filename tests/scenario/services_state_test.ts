@@ -32,7 +32,7 @@ const web = (host: FleetHost) =>
   )[0];
 const doctor = (fleet: Fleet, host: FleetHost) => fleet.until(host.agent.diagnose(false));
 
-Deno.test("A catch-up that fails again and again is a warning at every moment, until a run succeeds", async () => {
+Deno.test("A catch-up that keeps failing is reported without interruption until a run succeeds", async () => {
   const [fleet, lb, , , late] = await startFleet({ ...HANDLER, retries: 100 }, 3);
   await fleet.rollOut(lb, "v1", { retain: true });
   late.behave = () => ({ ms: 8_000, outcome: "fails" });
@@ -50,7 +50,7 @@ Deno.test("A catch-up that fails again and again is a warning at every moment, u
   deepEqual([state(lb).problems, web(lb)], [[], "ok 3 of 3"]);
 });
 
-Deno.test("After a failed rollout, another member's status says so at once, without a request", async () => {
+Deno.test("After a failed rollout, another member's status shows the failure without requesting a report", async () => {
   const [fleet, lb, h1] = await startFleet();
   await fleet.rollOut(lb, "v1", { retain: true });
   match(status(lb), /h0 is healthy\.\n\nweb {2}3 of 3\n\nNAME/);
@@ -86,7 +86,7 @@ for (const [index, command] of ["rollback deploy", "rollout -node=w1 deploy v1"]
   );
 }
 
-Deno.test("The advice has a member's command only if that rolls out the failed name to this member", async () => {
+Deno.test("The doctor suggests a command from a member's report only if it redeploys the failed event to that member", async () => {
   const [, , h1] = await startFleet();
   const isAdvised = (repeat: string) => {
     const report = { ...reportOf(h1), failedRuns: [{ name: "deploy", atMs: 0, failure: "x", repeat }] };
@@ -99,7 +99,7 @@ Deno.test("The advice has a member's command only if that rolls out the failed n
   deepEqual([...foul, "reboot", "serf rollout -node=h2 deploy v1"].filter(isAdvised), []);
 });
 
-Deno.test("A failed run shows although the service passes, also for a host without checks, and after its restart", async () => {
+Deno.test("A failed run is shown even if the service is passing, or the host has no checks and has restarted", async () => {
   const [fleet, lb, h1, , worker] = await startFleet(HANDLER, 3);
   await worker.configure({ checks: [] }).start(lb);
   await fleet.pass(5_000);
@@ -117,7 +117,7 @@ Deno.test("A failed run shows although the service passes, also for a host witho
 });
 
 for (const [kind, handler] of [["with", HANDLER], ["without", { ...HANDLER, drain: null }]] as const) {
-  Deno.test(`A host at work in a rollout ${kind} a drain is shown, and is no warning`, async () => {
+  Deno.test(`A host that is deploying ${kind} a drain is shown as deploying, and causes no warning`, async () => {
     const [fleet, lb, ...hosts] = await startFleet(handler);
     for (const host of hosts) host.behave = () => ({ ms: 8_000, outcome: "works" });
     const rollout = await fleet.plan(lb, "v1", { retain: true });
@@ -138,7 +138,7 @@ for (const [kind, handler] of [["with", HANDLER], ["without", { ...HANDLER, drai
   });
 }
 
-Deno.test("A rollout is no excuse for a copy that was failing before", async () => {
+Deno.test("A copy that was failing before a rollout is still shown as failing during it", async () => {
   const [fleet, lb, h1] = await startFleet({ ...HANDLER, drain: null });
   h1.isBroken = true;
   h1.behave = () => ({ ms: 8_000, outcome: "works" });
@@ -148,7 +148,7 @@ Deno.test("A rollout is no excuse for a copy that was failing before", async () 
   equal(web(lb), "failing 2 of 3 h1 fails");
 });
 
-Deno.test("A host that reboots for a rollout restarts, and any other leave shows for ten minutes", async () => {
+Deno.test("A host is shown as restarting when a rollout reboots it, and as left for ten minutes after any other leave", async () => {
   const [fleet, lb, h1, h2, h3] = await startFleet({ ...HANDLER, restarts: "host" });
   h1.behave = () => ({
     ms: 1_000,
@@ -190,7 +190,7 @@ Deno.test("If all checks of a service fail, one finding says that it is down", a
   deepEqual((await doctor(fleet, lb)).findings.map(({ code }) => code), ["check-failing", "check-failing"]);
 });
 
-Deno.test("A service that has never passed is only a note, until its retained handler has run somewhere", async () => {
+Deno.test("A service that has never passed causes only a note, until its retained handler has run somewhere", async () => {
   const start = async (handler: object) => {
     const fleet = new Fleet(3);
     for (const host of fleet.hosts) host.configure({ eventHandlers: [{ ...handler }] }).isBroken = true;
@@ -227,7 +227,7 @@ Deno.test("A service that has never passed is only a note, until its retained ha
   deepEqual(await codes(served), ["service-down"]);
 });
 
-Deno.test("A service that vanishes while a rollout reboots its host is noted", async () => {
+Deno.test("The agent logs a service that disappears while a rollout reboots its host", async () => {
   const [fleet, lb, h1] = await startFleet({ ...HANDLER, restarts: "host" });
   const reboot = () =>
     h1.configure({ checks: [{ ...CHECK, tags: { db: "5432" } }] }).restart("host", 5_000, lb);
@@ -239,7 +239,7 @@ Deno.test("A service that vanishes while a rollout reboots its host is noted", a
   );
 });
 
-Deno.test("The watch of the status shows the services, and a broken one in colour", async () => {
+Deno.test("serf status -watch shows a degraded service in yellow", async () => {
   const [fleet, lb, h1, h2] = await startFleet();
   h1.isBroken = true;
   await fleet.until(h2.agent.leave()).then(() => fleet.pass(6_000));
@@ -254,7 +254,7 @@ Deno.test("The watch of the status shows the services, and a broken one in colou
   equal(lines[1], "yellow:web  1 of 2  h1 fails, h2 has left");
 });
 
-Deno.test("A failed run ends with the last handler for its name", async () => {
+Deno.test("A failed run is no longer reported once the last handler for its event is removed", async () => {
   const [fleet, lb, h1] = await startFleet();
   await fleet.rollOut(lb, "v1", { retain: true });
   h1.behave = () => ({ ms: 1_000, outcome: "fails" });

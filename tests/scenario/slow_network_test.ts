@@ -15,7 +15,7 @@ function linesOf(cluster: SerfCluster): string[] {
 }
 
 for (const [roundTripMs, jitterMs, size] of [[600, 0, 2], [600, 0, 5], [550, 0, 5], [600, 300, 5]] as const) {
-  Deno.test(`slow network: with round trips of ${roundTripMs} ms and jitter of ${jitterMs} ms, ${size} members know their distances, and one line names the profile`, () => {
+  Deno.test(`slow network: with round trips of ${roundTripMs} ms and jitter of ${jitterMs} ms, ${size} members estimate them well, and one log line suggests the wan profile`, () => {
     const cluster = new SerfCluster({ seed: 1, size });
     cluster.form();
     const latencyMs = roundTripMs / 2 - jitterMs / 4;

@@ -29,7 +29,7 @@ Deno.test("serf: snapshot: a node that crashes and restarts rejoins its cluster 
   equal(logged(4, "Re-joined to previously known node"), 1);
 });
 
-Deno.test("serf: snapshot: after a full outage the nodes rejoin by themselves, in any order of their starts", () => {
+Deno.test("serf: snapshot: after a full outage the nodes rejoin by themselves, whatever order they start in", () => {
   const { cluster } = snapshotCluster(2, 8);
   cluster.form();
   cluster.runFor(5000);
@@ -117,7 +117,7 @@ Deno.test("serf: snapshot: a node that is alone after a crash does not blame a l
   equal(logged(1, reason), 1);
 });
 
-Deno.test("serf: snapshot: events and queries from before a crash are not delivered again", () => {
+Deno.test("serf: snapshot: events from before a crash are not delivered again", () => {
   const { cluster, disks } = snapshotCluster(5, 5);
   cluster.form();
   const sender = cluster.node(0).life.serf;

@@ -21,7 +21,7 @@ function reasonsOf(cluster: SerfCluster, status: string): string[] {
   });
 }
 
-Deno.test("reasons: a silent member has failed because one member got no answer, and told the others", () => {
+Deno.test("reasons: when a silent member fails, the reason names the member whose probe got no answer", () => {
   const cluster = formed();
   cluster.partition([[4], [0, 1, 2, 3]]);
   const reasons = reasonsOf(cluster, "failed");
@@ -40,7 +40,7 @@ Deno.test("reasons: a silent member has failed because one member got no answer,
   equal(other, "a leave message arrived, from the member or from a force-leave");
 });
 
-Deno.test("reasons: a process has ended, returns, and leaves", () => {
+Deno.test("reasons: a crash is explained by refused connections, while a return and a graceful leave have no reason", () => {
   const cluster = formed();
   const member = cluster.node(4);
   member.crash();
@@ -55,14 +55,14 @@ Deno.test("reasons: a process has ended, returns, and leaves", () => {
   equal(reasonsOf(cluster, "left").join(""), "", "its own leave needs no explanation");
 });
 
-Deno.test("reasons: a member that is forced to leave just after its crash has left, and the reason has both", () => {
+Deno.test("reasons: if a member is forced to leave just after a crash, the reason mentions the leave and the failure", () => {
   const cluster = formed();
   cluster.node(4).crash();
   cluster.node(0).life.serf.forceLeave("n4", false, () => {});
   for (const reason of reasonsOf(cluster, "left")) match(reason, /^it was leaving when \w/);
 });
 
-Deno.test("reasons: a long name is cut between characters, so that the end of the text remains", () => {
+Deno.test("reasons: a long name is truncated at a character boundary, so that the rest of the reason fits", () => {
   const text = reasonText("failed", { kind: "reported", by: "\u{1f4a5}".repeat(128), unrefutedMs: 6_000 });
   ok(text.isWellFormed() && text.length <= 256, text);
   match(text, /\.\.\. reported it, and nothing refuted that for 6\.0 s$/);

@@ -114,7 +114,7 @@ Deno.test("strangers: an address in the snapshot is not joined when another clus
   }
 });
 
-Deno.test("strangers: of two names that a snapshot has at one address, the later one is asked", () => {
+Deno.test("strangers: if a snapshot has two names at one address, the agent rejoins the later one", () => {
   for (let seed = 1; seed <= 6; seed++) {
     const disk = new SimDisk();
     const cluster = new SerfCluster(
@@ -186,7 +186,7 @@ Deno.test("strangers: a member whose leave is not complete is not contacted at a
   requireApart(5_000);
 });
 
-Deno.test("strangers: a late response does not go to the address of an asker that has failed", () => {
+Deno.test("strangers: a late response does not go to the address of a querying member that has failed", () => {
   for (const bytes of [10, 5_000]) {
     const asked: QueryEvent[] = [];
     const onQuery = (query: QueryEvent) => {

@@ -29,7 +29,7 @@ function startAfter(cluster: SerfCluster, downMs: number): void {
 }
 
 for (const end of ["shutdown", "crash"] as const) {
-  Deno.test(`only TCP passes: a member that starts again soon after a ${end} is not reported`, () => {
+  Deno.test(`only TCP passes: a member that starts again soon after a ${end} is not reported as failed`, () => {
     for (const [size, dropped] of [[2, "all"], [4, "all"], [4, "to"], [4, "from"]] as const) {
       for (const seed of SEEDS) {
         const { cluster, member } = withoutUdp(seed, size, dropped);
@@ -42,7 +42,7 @@ for (const end of ["shutdown", "crash"] as const) {
   });
 }
 
-Deno.test("only TCP passes: a restart of 3.5 s is not reported, although the only other member then distrusts its list", () => {
+Deno.test("only TCP passes: a restart that takes 3.5 s is not reported as a failure in a cluster of two", () => {
   for (const seed of SEEDS) {
     const { cluster, member } = withoutUdp(seed, 2);
     member.shutdown();
@@ -52,7 +52,7 @@ Deno.test("only TCP passes: a restart of 3.5 s is not reported, although the onl
   }
 });
 
-Deno.test("only TCP passes: a member that was paused is not reported", () => {
+Deno.test("only TCP passes: a member that was paused is not reported as failed", () => {
   for (const seed of SEEDS) {
     const { cluster, member } = withoutUdp(seed, 4);
     member.process.blockFor(3_500);
@@ -61,7 +61,7 @@ Deno.test("only TCP passes: a member that was paused is not reported", () => {
   }
 });
 
-Deno.test("only TCP passes: a member that has ended is reported, and is alive for all within seconds after its return", () => {
+Deno.test("only TCP passes: a stopped member is reported as failed, and is listed as alive within seconds of its return", () => {
   for (const seed of SEEDS) {
     const { cluster, member } = withoutUdp(seed, 4);
     member.shutdown();
@@ -71,7 +71,7 @@ Deno.test("only TCP passes: a member that has ended is reported, and is alive fo
   }
 });
 
-Deno.test("only TCP passes: new tags reach all members within seconds, and the push/pulls for that end", () => {
+Deno.test("only TCP passes: new tags reach all members within seconds, and the extra push/pulls then stop", () => {
   for (const seed of SEEDS) {
     const { cluster, member } = withoutUdp(seed, 4);
     const { counters } = member.memberlist;
