@@ -13,7 +13,7 @@ const NAME = /(?:export[ \t]+)?([A-Za-z_]\w*)[ \t]*=[ \t]*/y;
  * A quoted value can span several lines. It cannot contain the enclosing quote character, because dotenv would keep the
  * backslash in `\"`.
  */
-const QUOTED_VALUE = /(?:'[^']*'|"[^"]*"|`[^`]*`)[ \t]*(?:#[^\n]*)?(?=\n|$)/y;
+const QUOTED_VALUE = /('[^']*'|"[^"]*"|`[^`]*`)[ \t]*(?:#[^\n]*)?(?=\n|$)/y;
 const PLAIN_VALUE = /[^#\n]*/y;
 const REFERENCE = /\$\{?([A-Za-z_]\w*)/g;
 /** The maximum number of line numbers listed in a note. */
@@ -23,8 +23,13 @@ interface Entry {
   readonly name: string;
   readonly value: string;
   readonly hasSingleQuotes: boolean;
-  /** The offset of the value in the file's text. */
+  /** The offsets in the file's text at which the value starts and ends, including any quotes. */
   readonly index: number;
+  readonly end: number;
+}
+
+export function isVariableName(text: string): boolean {
+  return /^[A-Za-z_]\w*$/.test(text);
 }
 
 /** @throws {AppError} */
@@ -54,7 +59,8 @@ export function notesOnEnvFile(bytes: Uint8Array): string[] {
   ];
 }
 
-function entriesOf(text: string): Entry[] {
+/** @throws {AppError} */
+export function entriesOf(text: string): Entry[] {
   const entries: Entry[] = [];
   let index = 0;
   while (index < text.length) {
@@ -75,7 +81,8 @@ function entriesOf(text: string): Entry[] {
     index += start[0].length;
     const written = valueAt(text, index);
     const value = parse(`NAME=${written}`)["NAME"]!;
-    entries.push({ name: start[1]!, value, hasSingleQuotes: written.startsWith("'"), index });
+    const end = index + (matchAt(QUOTED_VALUE, text, index)?.[1] ?? written.trimEnd()).length;
+    entries.push({ name: start[1]!, value, hasSingleQuotes: written.startsWith("'"), index, end });
     index += written.length;
   }
   return entries;

@@ -1,7 +1,8 @@
 /** Serializes and parses the environment variables that are stored with each application version. */
 import { attempt } from "../base/attempt.ts";
 import { AppError } from "./app.ts";
-import { parseEnvFile } from "./env_file.ts";
+import { entriesOf, ENV_FILE, parseEnvFile } from "./env_file.ts";
+import { checkTextSize, decodeSavedText } from "./saved_text.ts";
 import { quote } from "./shell.ts";
 
 /** The original `.env`, relative to a version's directory. Missing from versions built before Serf 1.8.0. */
@@ -29,17 +30,49 @@ export function variablesIn(script: string): Map<string, string> {
 
 /** A `.env` file with exactly these variables. @throws {AppError} */
 export function envFileWith(variables: ReadonlyMap<string, string>): string {
-  return Array.from(variables, ([name, value]) => {
-    const escaped = value.replaceAll("\n", "\\n").replaceAll("\r", "\\r");
-    const lines = [`'${value}'`, `"${escaped}"`, `\`${value}\``, value].map((form) => `${name}=${form}\n`);
-    const line = lines.find((each) =>
-      attempt(() => parseEnvFile(new TextEncoder().encode(each)).get(name)) === value
-    );
-    if (line === undefined) {
-      throw new AppError(
-        `The value of ${name} cannot be written as a line of .env. Use the file that you sent`,
-      );
-    }
-    return line;
-  }).join("");
+  return Array.from(
+    variables,
+    ([name, value]) => `${name}=${written(name, value, "Use the file that you sent")}\n`,
+  ).join("");
+}
+
+/** The new value of each variable, or undefined to remove it. */
+export type VariableChanges = ReadonlyMap<string, string | undefined>;
+
+/**
+ * Changes variables in a `.env` file, and keeps its other lines and comments.
+ * @returns the file in UTF-8, and the names of the variables that really change.
+ * @throws {AppError}
+ */
+export function editEnvFile(
+  file: Uint8Array,
+  changes: VariableChanges,
+): { bytes: Uint8Array; changed: string[] } {
+  const present = parseEnvFile(file);
+  const changed = [...changes.keys()].filter((name) => present.get(name) !== changes.get(name));
+  const valueOf = (name: string, comment = "") =>
+    written(name, changes.get(name)!, "Encode it, for example with base64", comment);
+  let text = decodeSavedText(ENV_FILE, file).replace(/[^\n]$/, "$&\n");
+  // Edit from the end, so that the earlier offsets stay valid.
+  for (const { name, index, end } of entriesOf(text).filter(({ name }) => changed.includes(name)).reverse()) {
+    const [lineStart, lineEnd] = [text.lastIndexOf("\n", index - 1) + 1, text.indexOf("\n", end)];
+    const line = changes.get(name) === undefined
+      ? ""
+      : `${text.slice(lineStart, index)}${valueOf(name, text.slice(end, lineEnd))}\n`;
+    text = text.slice(0, lineStart) + line + text.slice(lineEnd + 1);
+  }
+  const added = changed.filter((name) => !present.has(name)).map((name) => `${name}=${valueOf(name)}\n`);
+  const bytes = new TextEncoder().encode(text + added.join(""));
+  checkTextSize(ENV_FILE, bytes.length);
+  return { bytes, changed };
+}
+
+/** Returns the first way to write a value, followed by its comment, that parses to the same value. */
+function written(name: string, value: string, advice: string, comment = ""): string {
+  const escaped = value.replaceAll("\n", "\\n").replaceAll("\r", "\\r");
+  const form = [`'${value}'`, `"${escaped}"`, `\`${value}\``, value].map((each) => each + comment).find((
+    each,
+  ) => attempt(() => parseEnvFile(new TextEncoder().encode(`${name}=${each}\n`)).get(name)) === value);
+  if (form !== undefined) return form;
+  throw new AppError(`The value of ${name} cannot be written as a line of .env. ${advice}`);
 }

@@ -4,19 +4,18 @@
  */
 import { parseAppName } from "../../app/app.ts";
 import { listNames } from "../../base/human_text.ts";
-import { payloadOf } from "../../deploy/model/entry.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
 import { absentTexts, planExitCode } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { decodeText } from "../../wire/text.ts";
-import { type CommandContext, CommandFailure, orFail } from "../command.ts";
+import { type CommandContext, orFail } from "../command.ts";
 import { leadRollout } from "../deploy/lead_rollout.ts";
 import { readRequest } from "../deploy/option_flags.ts";
 import { printable, readFormat } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
-import { askForApps } from "./app_state.ts";
+import { askForIdleApp, payloadIn } from "./current_runs.ts";
 import { commonRun, requireNoBadMark, requireRepair } from "./restart_guards.ts";
 import { withRestartHints } from "./restart_hints.ts";
 
@@ -54,18 +53,9 @@ async function planRestart(
       PLAN_ERROR,
       client.ask("rollout", { ...request, payload: payloadIn(run), keepFrom: run.files, ...changes }),
     );
-  const { apps: [app], deployed } = await askForApps(client, name);
-  if (deployed.rollouts.some(({ end }) => end === undefined)) {
-    throw new CommandFailure(
-      `A rollout of ${name} is in progress. Wait for it with: serf rollout -watch ${name}`,
-    );
-  }
-  const runs = app!.hosts.flatMap(({ run }) => run ?? []);
-  if (runs.length === 0) {
-    throw new CommandFailure(`No reachable host has a version of ${name}. Deploy one with 'serf rollout'`);
-  }
-  const selection = await findSelection(runs, preview);
-  const run = commonRun(app!, selection);
+  const app = await askForIdleApp(client, name);
+  const selection = await findSelection(app.hosts.flatMap(({ run }) => run ?? []), preview);
+  const run = commonRun(app, selection);
   const pinned = { keepFiles: true, filterNodes: selection.targets, filterTags: new Map() };
   const plan = await preview(run, pinned);
   requireRepair(run, plan);
@@ -94,11 +84,4 @@ async function findSelection(
     }
   }
   throw failure;
-}
-
-function payloadIn({ payload }: RunGroup): Uint8Array {
-  if (payload !== undefined) return payloadOf({ payload });
-  throw new CommandFailure(
-    "The running payload is too long to look up, or was not recorded. Pass it to 'serf rollout -keep-files' instead",
-  );
 }

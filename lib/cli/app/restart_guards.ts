@@ -1,33 +1,25 @@
 /** Guards that stop `serf app restart` if its rollout would do more than restart the processes. */
-import { listNames } from "../../base/human_text.ts";
 import { rolloutCommand, selectionFlags } from "../../deploy/model/advised_command.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
-import { identityKey, identityOf } from "../../deploy/model/version_identity.ts";
 import { CommandFailure } from "../command.ts";
 import { printable } from "../output.ts";
 import type { AppState } from "./app_state.ts";
-
-const LISTED_MAX = 4;
+import { groupsOf, versionsText } from "./current_runs.ts";
 
 /** Returns a run of the version that all targets share. @throws {CommandFailure} if there is no such version. */
-export function commonRun({ name, hosts }: AppState, plan: RolloutPlan): RunGroup {
-  const runs = new Map(hosts.map(({ member, run }) => [member, run]));
-  const keyOf = (member: string) => identityKey(identityOf(runs.get(member) ?? {}));
-  const groups = Array.from(
-    Map.groupBy(plan.targets.toSorted(), keyOf).values(),
-    (members) => ({ members, run: runs.get(members[0]!) }),
-  );
+export function commonRun(app: AppState, plan: RolloutPlan): RunGroup {
+  const { name } = app;
+  const groups = groupsOf(app, plan.targets);
   const example = groups.find(({ run }) => run?.isRetained) ?? groups.find(({ run }) => run);
   if (example?.run === undefined) {
     const text = [`No selected host has a version of ${name}`, ...absentTexts(plan)].join(". ");
     throw new CommandFailure(printable`${text}. 'serf app status ${name}' lists its hosts`);
   }
   if (groups.length === 1) return example.run;
-  const versions = groups.slice(0, LISTED_MAX)
-    .map(({ members, run }) => `${run ? versionText(run) : "none"} on ${listNames(members)}`).join("; ");
+  const versions = versionsText(groups);
   const command = ["serf app restart", ...nodeFlags(example.members), name].join(" ");
   throw new CommandFailure(
     printable`The hosts have different versions: ${versions}. Restart one group at a time, as in: ${command}`,

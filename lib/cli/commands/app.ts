@@ -32,7 +32,7 @@ const ACTIONS: ReadonlyMap<string, Action> = new Map([
   ["remove", { run: remove, argsMax: 0 }],
   ["run", { run, argsMax: Infinity }],
   ["logs", { run: logs, argsMax: 1, flags: ["exclude", "n", "node"] }],
-  ["env", { run: env, argsMax: 0 }],
+  ["env", { run: env, argsMax: Infinity, flags: ["dry-run", "unset"] }],
   ["status", { run: status, argsMax: 0, flags: ["format"] }],
   ["restart", { run: restart, argsMax: 0, flags: ["dry-run", "format", "node", "tag"] }],
   // These two actions are internal. Only the scripts and units that `add` generates use them.
@@ -59,7 +59,7 @@ const OWN_FLAGS = [
     "bool",
     "",
     "With 'add', print the files that would be written, without changing anything. " +
-      "With 'restart', show the plan.",
+      "With 'env' and 'restart', show the plan.",
   ),
   flag(
     "exclude",
@@ -93,6 +93,7 @@ const OWN_FLAGS = [
     " key=regexp",
     "With 'restart', select only members with a matching tag. May be repeated.",
   ),
+  flag("unset", "list", "=KEY", "With 'env', remove this environment variable. May be repeated."),
 ];
 
 export default defineCommand<Platform>({
@@ -121,7 +122,9 @@ export default defineCommand<Platform>({
     "environment variables as the running version. If you omit the command, it starts a shell. Serf's own " +
     "flags must come before the application name. The command gets its own /tmp, which is deleted when " +
     "the command exits. To keep a file, write it to standard output or to /var/lib/serf-apps/shop/data.",
-    "'serf app env shop' prints the '.env' file of the version that is running on this host. It requires root.",
+    "'serf app env shop' prints the '.env' file of the version that is running on this host. " +
+    "'serf app env shop KEY=VALUE' changes a variable on all hosts, by rolling out the running version with " +
+    "the edited file. 'KEY=-' reads the value from standard input. Both forms require root.",
     "'serf app remove shop' stops the application on this host, but keeps its data.",
   ],
   flags: [...OWN_FLAGS, ...RPC_FLAGS],

@@ -25,9 +25,10 @@ import { keptText, planLines, planWarnings } from "./rollout_text.ts";
 import { checkPayload } from "./mistakes.ts";
 import { openFiles, uploadFiles } from "./upload_files.ts";
 
-type Request = SentRequest & {
+export type Request = SentRequest & {
   readonly name: string;
   readonly payload?: Uint8Array;
+  readonly keepFrom?: string | undefined;
   readonly version?: string | undefined;
 };
 
@@ -42,12 +43,20 @@ export async function leadRollout(context: RolloutContext): Promise<number> {
   const files = await openFiles(context);
   return await withClient(context, async (client) => {
     await uploadFiles(context, client, files, request);
-    const plan = await orFailIfOlder("Error planning the rollout", client.ask("rollout", request));
-    checkOptions(request, capabilityOf(plan));
-    await checkPlan(context, client, request, plan);
-    if (request.dryRun) return printPlan(context, plan);
-    return await run(context, client, request, plan);
+    return await leadUploadedRollout(context, client, request);
   });
+}
+
+/** Plans and follows a rollout with the files that `client` has uploaded. */
+export async function leadUploadedRollout(
+  context: RolloutContext,
+  client: RpcClient,
+  request: Request & { readonly payload: Uint8Array },
+): Promise<number> {
+  const plan = await orFailIfOlder("Error planning the rollout", client.ask("rollout", request));
+  checkOptions(request, capabilityOf(plan));
+  await checkPlan(context, client, request, plan);
+  return request.dryRun ? printPlan(context, plan) : await run(context, client, request, plan);
 }
 
 export async function leadRollback(context: CommandContext): Promise<number> {

@@ -1,0 +1,108 @@
+/** Changes an application's environment variables, by rolling out its running version with an edited `.env`. */
+import { ENV_FILE } from "../../app/env_file.ts";
+import { editEnvFile, type VariableChanges } from "../../app/variables.ts";
+import { NO_BYTES } from "../../base/bytes.ts";
+import { SIGNATURE_FILE } from "../../base/signature_name.ts";
+import type { RunGroup } from "../../deploy/model/inventory.ts";
+import { versionText } from "../../deploy/model/run_text.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { type CommandContext, CommandFailure, orFail } from "../command.ts";
+import { leadUploadedRollout, type Request } from "../deploy/lead_rollout.ts";
+import { readRequest } from "../deploy/option_flags.ts";
+import { printable } from "../output.ts";
+import { withClient } from "../rpc_options.ts";
+import { askForIdleApp, groupsOf, payloadIn, versionsText } from "./current_runs.ts";
+import { withRestartHints } from "./restart_hints.ts";
+
+const BY_HAND = "'serf rollout -keep-files -file=.env'";
+
+/** What this host knows about the application. */
+export interface LocalApp {
+  readonly name: string;
+  /** This host's copy of `.env`, which the application may have altered. */
+  readonly envFile: Uint8Array;
+  readonly needsSignature: boolean;
+}
+
+export function rollOutChanges(
+  context: CommandContext,
+  app: LocalApp,
+  changes: VariableChanges,
+): Promise<number> {
+  const { ui } = context.platform;
+  const { name } = app;
+  return withClient(context, async (client) => {
+    const run = await sharedRun(client, name);
+    const base = {
+      ...readRequest(context),
+      name,
+      payload: payloadIn(run),
+      keepFiles: true,
+      keepFrom: run.files,
+    };
+    const { bytes, changed } = editEnvFile(await sentEnvFile(client, app, base), changes);
+    for (const [key, value] of changes) {
+      if (!changed.includes(key)) {
+        ui.out(`${key} ${value === undefined ? "is not set" : "already has that value"}\n`);
+      }
+    }
+    if (changed.length === 0) return 0;
+    ui.out(
+      printable`${base.dryRun ? "Would change" : "Changing"} ${changed.join(", ")} in ${name} ${
+        versionText(run)
+      }\n`,
+    );
+    const request = { ...base, autoRollback: true, retain: run.isRetained };
+    await upload(client, request, bytes);
+    return await leadUploadedRollout({ ...context, reword: withRestartHints }, client, request);
+  });
+}
+
+async function sharedRun(client: RpcClient, name: string): Promise<RunGroup> {
+  const app = await askForIdleApp(client, name);
+  const groups = groupsOf(app, app.hosts.filter(({ run }) => run).map(({ member }) => member));
+  if (groups.length === 1) return groups[0]!.run!;
+  throw new CommandFailure(
+    printable`The hosts have different versions: ${versionsText(groups)}. ` +
+      `Finish or roll back the last rollout, or send each group its own file with ${BY_HAND} and -node`,
+  );
+}
+
+/** Returns `.env` as it was sent. A dry run lets the leader compare this host's copy with the version's own file. */
+async function sentEnvFile(
+  client: RpcClient,
+  app: LocalApp,
+  base: Request & { payload: Uint8Array },
+): Promise<Uint8Array> {
+  const request = { ...base, dryRun: true };
+  const preview = async () =>
+    (await orFail("Error planning 'serf rollout -keep-files'", client.ask("rollout", request))).kept;
+  const kept = await preview();
+  if (app.needsSignature || kept?.names.includes(SIGNATURE_FILE)) {
+    throw new CommandFailure(
+      `${app.name} requires signatures. Edit and sign .env, then send it with ${BY_HAND} and -file=${SIGNATURE_FILE}`,
+    );
+  }
+  if (kept?.isUnchanged === undefined) {
+    throw new CommandFailure(
+      `This agent is older than 1.10.0, and could undo someone else's change. Upgrade and restart it, or use ${BY_HAND}`,
+    );
+  }
+  if (!kept.names.includes(ENV_FILE)) return NO_BYTES;
+  await upload(client, request, app.envFile);
+  if ((await preview())?.isUnchanged) return app.envFile;
+  throw new CommandFailure(
+    "This host's copy of .env differs from the file that was sent. " +
+      `Try another host, or review the output of 'serf app env ${app.name}' and send it with ${BY_HAND}`,
+  );
+}
+
+/** One request is enough, because `.env` is smaller than a piece. */
+async function upload(client: RpcClient, { name, dryRun }: Request, content: Uint8Array): Promise<void> {
+  const prefix = `Error sending ${ENV_FILE}`;
+  await orFail(
+    prefix,
+    client.ask("upload-begin", { files: [{ name: ENV_FILE, bytes: content.length }], name, dryRun }),
+  );
+  await orFail(prefix, client.ask("upload", { name: ENV_FILE, content }));
+}

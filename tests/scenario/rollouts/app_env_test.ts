@@ -1,0 +1,96 @@
+/** The rollout of `serf app env NAME KEY=VALUE`. tests/systems/app_env_long_test.ts covers the parts that need root. */
+import { rollOutChanges } from "../../../lib/cli/app/env_rollout.ts";
+import { defineCommand } from "../../../lib/cli/command.ts";
+import app from "../../../lib/cli/commands/app.ts";
+import { Program } from "../../lab/rollouts/world/program.ts";
+import { World } from "../../lab/rollouts/world/world.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { webHosts } from "./fleets.ts";
+import { Fleet, WITH_FILES } from "./releases.ts";
+
+const encode = (text: string) => new TextEncoder().encode(text);
+const envOf = ({ runs }) => new TextDecoder().decode(runs.at(-1).files.get(".env"));
+
+async function start(...flags: string[]) {
+  const specs = webHosts(2, { ...WITH_FILES, copies: [{ service: "deploy-web", port: 8080 }] });
+  const world = await new World([{ name: "lb", copies: [], handlers: [] }, ...specs]).start();
+  const [lb, ...hosts] = world.hosts;
+  const fleet = new Fleet(world, lb, hosts);
+  for (const name of [".env", "other", "serf.sig"]) lb.largeFiles.inputs.set(name, encode(`A=${name}\n`));
+  await fleet.rollOut("v1", fleet.file("v1"), ...flags);
+  /** Starts the command on a host. */
+  const begin = (host, changes, { args = [], ...local } = {}) => {
+    const facts = { name: "deploy", envFile: encode(envOf(host)), ...local };
+    const result = { output: "", exitCode: undefined };
+    host.oldExecutable =
+      defineCommand(app.spec, (context) => rollOutChanges(context, facts, new Map(Object.entries(changes))))
+        .run;
+    const program = new Program(host, args, (line) => result.output += `${line}\n`);
+    host.oldExecutable = undefined;
+    void program.ended.then((code) => result.exitCode = code ?? program.crash);
+    return result;
+  };
+  const change = async (exitCode: number, changes, options?) => {
+    const result = begin(hosts[0], changes, options);
+    await world.reach(() => result.exitCode !== undefined);
+    equal(result.exitCode, exitCode, result.output);
+    return result.output;
+  };
+  return { world, fleet, hosts, begin, change };
+}
+
+for (const retain of [["-retain"], []]) {
+  Deno.test(`app env changes a variable on all hosts, and ${retain[0] ? "retains" : "does not retain"} the result like the running version`, async () => {
+    const { world, hosts, change } = await start("-file=.env", ...retain);
+    const output = await change(0, { B: "s3cret" });
+    deepEqual(hosts.map(envOf), Array(2).fill("A=.env\nB='s3cret'\n"));
+    equal(output.includes("Retained"), retain.length > 0);
+    ok(!(output + world.timeline(true)).includes("s3cret"));
+  });
+}
+
+Deno.test("app env ignores the host's copy if the version was sent without .env", async () => {
+  const { hosts, change } = await start();
+  await change(0, { B: "2" }, { envFile: encode("PLANTED=1") });
+  equal(envOf(hosts[1]), "B='2'\n");
+});
+
+Deno.test("app env restarts nothing in a dry run, or if no variable changes", async () => {
+  const { world, change } = await start("-file=.env");
+  match(await change(0, { A: undefined }, { args: ["-dry-run"] }), /^Would change A in deploy v1/);
+  equal(await change(0, { A: ".env", B: undefined }), "A already has that value\nB is not set\n");
+  equal(world.runs.length, 2);
+});
+
+Deno.test("app env rolls back a change that fails", async () => {
+  const { hosts, change } = await start("-file=.env", "-retain");
+  hosts[0].beforeRun = () => hosts[0].handlerFault = hosts[0].handlerFault ? undefined : "fails";
+  await change(1, { A: "typo" });
+  deepEqual(hosts.map((host) => [host.runs.length, envOf(host)]), Array(2).fill([3, "A=.env\n"]));
+});
+
+Deno.test("app env refuses an altered copy of .env, different versions, and signed versions", async () => {
+  const { world, fleet, hosts, change } = await start("-file=.env");
+  match(
+    await change(1, { B: "2" }, { envFile: encode("A=planted\n") }),
+    /differs from the file that was sent/,
+  );
+  match(await change(1, { B: "2" }, { needsSignature: true }), /requires signatures/);
+  await fleet.rollOut("v1", "-keep-files", "-file=serf.sig");
+  match(await change(1, { B: "2" }), /requires signatures/);
+  await fleet.rollOut("v1", "-keep-files", "-file=.env=other", "-node=w2");
+  match(await change(1, { B: "2" }), /^The hosts have different versions: v1@\w+ on w1; v1@\w+ on w2/);
+  await fleet.leave(hosts[1]);
+  match(await change(1, { B: "2" }), /could change the file \.env on w2/);
+  equal(world.runs.length, 5);
+});
+
+Deno.test("app env refuses the second of two simultaneous changes instead of undoing the first", async () => {
+  const { world, hosts, begin } = await start("-file=.env", "-retain");
+  const results = hosts.map((host) => begin(host, { [host.name]: "1" }));
+  await world.reach(() => results.every(({ exitCode }) => exitCode !== undefined));
+  const winner = results.findIndex(({ exitCode }) => exitCode === 0);
+  equal(results[1 - winner].exitCode, 1);
+  match(results[1 - winner].output, /^Changing [^]*is not the current version on w1 and w2/);
+  deepEqual(hosts.map(envOf), Array(2).fill(`A=.env\n${hosts[winner].name}='1'\n`));
+});

@@ -1,0 +1,70 @@
+/** `serf app env NAME KEY=VALUE`, on a host that got its application from version 1.9.1. */
+import { equal, match, ok } from "../support/assert.ts";
+import type { BootedDebian } from "../support/booted_debian.ts";
+import { quoted } from "../support/bridged_hosts.ts";
+import { codeBlocks, readDocument } from "../support/documents.ts";
+import { deploy, failure, testHost, WEB } from "./app_hosts.ts";
+import { INSTALL, packReleased } from "./service.ts";
+
+const ENV = "serf app env shop";
+
+testHost(
+  "app env changes an application's variables",
+  olderAgent,
+  manual,
+  awkwardValues,
+  mistakes,
+  alteredCopy,
+);
+
+async function olderAgent(host: BootedDebian, shared: string): Promise<void> {
+  await packReleased("1.9.1", `${shared}/released.deb`);
+  await host.run(`set -e; dpkg -i /shared/released.deb; serf init -access=group; systemctl restart serf
+    serf app add shop web=8080/; printf '# kept\\nOLD_TOKEN=1\\n' >/root/.env; dpkg -x /shared/ours.deb /root/new`);
+  await deploy(host, "v1", WEB, "-file=.env");
+  match(await failure(host, `/root/new/usr/bin/${ENV} A=1`), /^This agent is older than 1\.10\.0/);
+  await host.run(INSTALL);
+  await host.untilSucceeds("serf services | xargs | grep -x 'shop-web 1 of 1'");
+}
+
+async function manual(host: BootedDebian): Promise<void> {
+  const { text } = codeBlocks(await readDocument("docs/apps.md")).find(({ text }) => text.includes("-unset"));
+  const output = await host.run(`set -e; exec 2>&1; cd /root; echo 's3cret#2' >password.txt\n${text}`);
+  equal(output.match(/^Done: 1 ok\. Retained$/gm).length, 2, output);
+  equal(await host.run(ENV), "# kept\nLOG_LEVEL='debug'\nDATABASE_PASSWORD='s3cret#2'\n");
+  ok(!(output + await host.run("journalctl; serf history; serf deployed -history shop")).includes("s3cret"));
+}
+
+async function awkwardValues(host: BootedDebian): Promise<void> {
+  const [argument, lines] = [` it's "$(id)" -dry-run #\\n\u00e9=`, "-----BEGIN\r\n\tkey\r\n"];
+  await host.run(`printf %s ${quoted(lines)} | ${ENV} A=${quoted(argument)} B=-`);
+  equal(await host.run("serf app run shop printenv A B"), `${argument}\n${lines}\n`);
+}
+
+async function mistakes(host: BootedDebian): Promise<void> {
+  const before = await host.run(ENV);
+  const refusals = [
+    ["serf app env A=s3cret", /^Put the application name first/],
+    [`${ENV} A= s3cret`, /^Invalid argument 2 /],
+    [`${ENV} -unset=A=s3cret`, /^Invalid -unset/],
+    [`${ENV} A=s3cret -unset A`, /named twice/],
+    [`${ENV} PORT=1`, /^PORT cannot be set/],
+    [`${ENV} A=- B=-`, /only once/],
+    [`echo | ${ENV} A=-`, /^Standard input is empty/],
+    [`yes s3cret | ${ENV} A=-`, /longer than 128 KiB/],
+    [`printf 's3cret\\377' | ${ENV} A=-`, /cannot be written/],
+    [`runuser -u nobody -- ${ENV} A=s3cret`, /^Only root can/],
+  ];
+  for (const [command, pattern] of refusals) {
+    const output = await failure(host, `${command} 2>&1`);
+    match(output, pattern);
+    ok(!output.includes("s3cret"), output);
+  }
+  match(await host.run(`${ENV} A=1 -dry-run`), /^Would change A in shop v1/);
+  equal(await host.run(ENV), before);
+}
+
+async function alteredCopy(host: BootedDebian): Promise<void> {
+  await host.run("serf app run shop sh -c 'echo LD_PRELOAD=/tmp/planted >>../env'");
+  match(await failure(host, `${ENV} A=1`), /differs from the file that was sent/);
+}
