@@ -180,7 +180,12 @@ function handlers({ name, processes, signers }: App, stopped: readonly string[])
     }),
   }, {
     matches: runs("logs"),
-    defaults: { events: [`query:${logsQueryOf(name)}`], command: `${scripts}/logs`, timeout: "10s" },
+    defaults: {
+      events: [`query:${logsQueryOf(name)}`],
+      command: `${scripts}/logs`,
+      timeout: "10s",
+      parallel: 4,
+    },
   }];
 }
 

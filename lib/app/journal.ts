@@ -1,13 +1,14 @@
 /** Implements the `logs` step, which reads an application's log lines from the systemd journal. */
 import { attempt } from "../base/attempt.ts";
 import { NO_BYTES } from "../base/bytes.ts";
-import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { Timer } from "../base/timer_heap.ts";
 import type { Platform } from "../platform/platform.ts";
 import { readableOutput } from "../support/last_line.ts";
 import { type App, AppError, serviceOf } from "./app.ts";
 import { EXITED_MARK, STARTED_MARK } from "./process_scripts.ts";
-import { explanationLines } from "./process_state.ts";
-import { outputOf } from "./shell.ts";
+import { explanationLines, PROCESS_STATUS, processStatus, readRecords } from "./process_state.ts";
+import { outputOf, quote } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
 
 const SEARCH = objectOf({
@@ -15,22 +16,40 @@ const SEARCH = objectOf({
   count: NUMBER,
 });
 
+const PAGE = objectOf({
+  cursor: described(TEXT, "The journal entry to continue from. '' for the start or the end of the journal."),
+  isForward: FLAG,
+  sinceUs: described(NUMBER, "A backward search ends at this Unix time."),
+});
+export type Page = Of<typeof PAGE>;
+
 export const LOGS_REQUEST = objectOf({
   process: described(TEXT, "'' for all."),
   count: NUMBER,
   isExplanation: described(FLAG, "True for the text of a check's 'explain', in place of JSON."),
   search: described(SEARCH, "It replaces 'count'. Hosts before version 1.8.0 ignore it."),
-}, ["search"]);
+  page: described(PAGE, "Where to search. Hosts before version 1.10.0 ignore this and the fields below."),
+  mayWait: described(FLAG, "Set by the handler, not by the client."),
+  wantsStatus: FLAG,
+}, ["search", "page", "mayWait", "wantsStatus"]);
 export type LogsRequest = Of<typeof LOGS_REQUEST>;
 
 const LOG_LINE = objectOf({ atUs: NUMBER, process: TEXT, text: TEXT });
 export type LogLine = Of<typeof LOG_LINE>;
+type Entry = LogLine & { readonly cursor: string };
 
 export const LOGS_ANSWER = objectOf({
   processes: described(listOf(TEXT), "All that the host runs."),
   lines: described(listOf(LOG_LINE), "The oldest first."),
-  isCut: described(FLAG, "True if older lines did not fit, or were not searched."),
-});
+  isCut: described(FLAG, "True if more lines did not fit, or were not searched."),
+  page: objectOf({
+    first: described(TEXT, "The cursor of the first entry that was read."),
+    next: described(TEXT, "The cursor for the next request in the same direction."),
+    hasGap: described(FLAG, "True if the journal no longer has the entry at the request's cursor."),
+    canWait: FLAG,
+  }),
+  status: described(mapOf(PROCESS_STATUS), "By process name."),
+}, ["page", "status"]);
 export type LogsAnswer = Of<typeof LOGS_ANSWER>;
 
 export const LINES_MAX = 1_000;
@@ -39,6 +58,10 @@ const LINES_BYTES_MAX = 56 * 1024;
 const LINE_LENGTH_MAX = 4_000;
 /** A search must end well before the handler's timeout of 10 s. */
 const SEARCH_MS = 5_000;
+/** The agent stops collecting the output after 10 s, and a busy host needs time to start the step. */
+const WAIT_MS = 7_000;
+/** How long to collect more lines after the first one, so that a busy log doesn't cost a request per line. */
+const BATCH_MS = 1_000;
 /** How many log lines to search for the failed run. */
 export const EXPLAINED_LINES = 200;
 /** After this time, an exit no longer explains why the next run fails its check. */
@@ -47,15 +70,22 @@ const RECENT_EXIT_US = 30_000_000;
 export async function serveLogs(
   app: App,
   caller: Caller,
-  platform: Pick<Platform, "runScript" | "clock">,
+  platform: Pick<Platform, "runScript" | "clock" | "systemMonotonicUs">,
 ): Promise<void> {
-  const { process, count, isExplanation, search } = await caller.request(LOGS_REQUEST);
+  const request = await caller.request(LOGS_REQUEST);
+  const { process, count, isExplanation, search } = request;
   const processes = app.processes.map(({ name }) => name);
   const chosen = processes.filter((name) => process === "" || name === process);
+  if (request.wantsStatus) {
+    const entries = await Promise.all(processes.map(async (name) => {
+      const records = await readRecords(serviceOf(app.name, name), platform);
+      return [name, processStatus(records, platform.clock.wallMs(), await platform.systemMonotonicUs())];
+    }));
+    return caller.say(JSON.stringify({ ...answerWith(processes, []), status: Object.fromEntries(entries) }));
+  }
   if (search !== undefined && chosen.length > 0) {
-    const { lines, isCut } = await searchJournal(app.name, chosen, search, platform);
-    const answer = answerWith(processes, lines);
-    return caller.say(JSON.stringify({ ...answer, isCut: answer.isCut || isCut }));
+    const { page, ...found } = await searchJournal(app.name, chosen, { ...request, search }, platform);
+    return caller.say(JSON.stringify({ processes, ...found, ...request.page && { page } }));
   }
   const lines = chosen.length === 0 ? [] : await readJournal(app.name, chosen, count, platform);
   if (!isExplanation) return caller.say(JSON.stringify(answerWith(processes, lines)));
@@ -84,29 +114,69 @@ async function readJournal(
   return output.split("\n").flatMap((entry) => lineOf(entry, app, processes) ?? []).map(shortened);
 }
 
-/** Reads the journal backwards until enough lines are found. `isCut` is true if the search timed out first. */
+/** Reads the journal until enough lines are found, the response is full, or time runs out. */
 async function searchJournal(
   app: string,
   processes: readonly string[],
-  { exclude, count }: Of<typeof SEARCH>,
-  { runScript, clock }: Pick<Platform, "runScript" | "clock">,
-): Promise<{ lines: LogLine[]; isCut: boolean }> {
-  const [wanted, endMs] = [boundedCount(count), clock.nowMs() + SEARCH_MS];
-  const [decoder, abort] = [new TextDecoder(), new AbortController()];
-  const found: LogLine[] = [];
+  { search, page: start, mayWait = false }: LogsRequest & Required<Pick<LogsRequest, "search">>,
+  platform: Pick<Platform, "runScript" | "clock">,
+): Promise<Omit<LogsAnswer, "processes">> {
+  const { clock } = platform;
+  const { cursor = "", isForward = false, sinceUs = 0 } = start ?? {};
+  const page = { first: "", next: cursor, hasGap: false, canWait: isForward && mayWait };
+  const endMs = clock.nowMs() + (page.canWait ? WAIT_MS : SEARCH_MS);
+  const abort = new AbortController();
+  const timer = new Timer(() => abort.abort());
+  const lines: LogLine[] = [];
+  let [bytes, isCut] = [0, false];
+  const onEntry = (json: string) => {
+    const entry = lineOf(json, app, processes);
+    if (entry === undefined) return;
+    if (page.first === "") {
+      page.first = entry.cursor;
+      if (cursor !== "" && entryId(entry.cursor) === entryId(cursor)) return;
+      page.hasGap = cursor !== "";
+    }
+    if (entry.atUs < sinceUs) return abort.abort();
+    const line = isExcluded(entry.text, search.exclude) ? undefined : shortened(entry);
+    if (line !== undefined) bytes += sizeOf(line);
+    isCut = bytes > LINES_BYTES_MAX || clock.nowMs() > endMs;
+    if (isCut) return abort.abort();
+    page.next = entry.cursor;
+    if (line === undefined) return;
+    lines.push(line);
+    if (lines.length >= search.count) abort.abort();
+    if (page.canWait && lines.length === 1) clock.arm(timer, Math.min(BATCH_MS, endMs - clock.nowMs()));
+  };
+  const direction = page.canWait ? "--follow --no-tail" : isForward ? "--no-tail" : "--reverse";
+  // Unlike --after-cursor, --cursor shows whether the journal still has the entry.
+  const options = cursor === "" ? direction : `${direction} --cursor=${quote(cursor)}`;
+  if (page.canWait) clock.arm(timer, WAIT_MS);
+  await readEntries(journalCommand(app, processes, options), onEntry, abort.signal, platform)
+    .finally(() => timer.armed && clock.disarm(timer));
+  return { lines: isForward ? lines : lines.reverse(), isCut, page };
+}
+
+/** Drops a cursor's sequence number, which can change when journald moves the entry from /run to /var. */
+function entryId(cursor: string): string {
+  return cursor.replace(/^s=\w+;i=\w+;/, "");
+}
+
+async function readEntries(
+  command: string,
+  onEntry: (json: string) => void,
+  abort: AbortSignal,
+  { runScript }: Pick<Platform, "runScript">,
+): Promise<void> {
+  const decoder = new TextDecoder();
   let rest = "";
   const onOutput = (chunk: Uint8Array) => {
-    if (abort.signal.aborted) return;
     const entries = (rest + decoder.decode(chunk, { stream: true })).split("\n");
     rest = entries.pop()!;
-    const lines = entries.flatMap((entry) => lineOf(entry, app, processes) ?? []);
-    found.push(...lines.filter(({ text }) => !isExcluded(text, exclude)).map(shortened));
-    if (found.length >= wanted || clock.nowMs() > endMs) abort.abort();
+    for (const entry of entries) if (!abort.aborted) onEntry(entry);
   };
-  const options = { env: {}, input: NO_BYTES, onOutput, abort: abort.signal };
-  const { failure } = await runScript(`exec ${journalCommand(app, processes, "--reverse")}`, options);
-  if (failure !== undefined && !abort.signal.aborted) throw new AppError(`journalctl failed: ${failure}`);
-  return { lines: found.slice(0, wanted).reverse(), isCut: abort.signal.aborted && found.length < wanted };
+  const { failure } = await runScript(`exec ${command}`, { env: {}, input: NO_BYTES, onOutput, abort });
+  if (failure !== undefined && !abort.aborted) throw new AppError(`journalctl failed: ${failure}`);
 }
 
 function boundedCount(count: number): number {
@@ -120,7 +190,7 @@ function journalCommand(app: string, processes: readonly string[], option: strin
 }
 
 /** Parses a journal entry. Returns undefined for journalctl's warnings, which are not JSON. */
-function lineOf(json: string, app: string, processes: readonly string[]): LogLine | undefined {
+function lineOf(json: string, app: string, processes: readonly string[]): Entry | undefined {
   const entry = attempt(() => JSON.parse(json) as Record<string, unknown>);
   const process = processes.find((each) => `${serviceOf(app, each)}.service` === entry?.["_SYSTEMD_UNIT"]);
   if (entry === undefined || process === undefined) return undefined;
@@ -129,23 +199,23 @@ function lineOf(json: string, app: string, processes: readonly string[]): LogLin
   const text = Array.isArray(message)
     ? new TextDecoder().decode(Uint8Array.from(message))
     : String(message ?? "");
-  return { atUs: Number(entry["__REALTIME_TIMESTAMP"]), process, text };
+  return { atUs: Number(entry["__REALTIME_TIMESTAMP"]), process, text, cursor: String(entry["__CURSOR"]) };
 }
 
-function shortened(line: LogLine): LogLine {
+function shortened({ cursor: _, ...line }: Entry): LogLine {
   const { text } = line;
   return text.length > LINE_LENGTH_MAX
     ? { ...line, text: `${text.slice(0, LINE_LENGTH_MAX).toWellFormed()}...` }
     : line;
 }
 
+function sizeOf(line: LogLine): number {
+  return new TextEncoder().encode(`${JSON.stringify(line)},`).length;
+}
+
 function answerWith(processes: readonly string[], lines: readonly LogLine[]): LogsAnswer {
-  const encoder = new TextEncoder();
   let bytes = 0;
-  const lastCut = lines.findLastIndex((line) => {
-    bytes += encoder.encode(`${JSON.stringify(line)},`).length;
-    return bytes > LINES_BYTES_MAX;
-  });
+  const lastCut = lines.findLastIndex((line) => (bytes += sizeOf(line)) > LINES_BYTES_MAX);
   return { processes, lines: lines.slice(lastCut + 1), isCut: lastCut >= 0 };
 }
 

@@ -1,6 +1,7 @@
 /** Determines the state of an application process that runs under systemd. Does not require D-Bus. */
 import { attempt } from "../base/attempt.ts";
 import { encodeProcessLine, type ProcessFacts } from "../base/process_line.ts";
+import { described, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Platform } from "../platform/platform.ts";
 import { bootLink, RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";
 import { outputOf } from "./shell.ts";
@@ -29,6 +30,13 @@ const SIGNAL_BASE = 128;
 const SIGKILL = 9;
 const KILLED_FOR_MEMORY = "was killed for lack of memory";
 
+export const PROCESS_STATUS = objectOf({
+  uptimeMs: described(NUMBER, "Missing if the process is not running."),
+  restarts: described(NUMBER, "Missing if the journal no longer has the unit's messages."),
+  lastExit: objectOf({ ageMs: NUMBER, cause: TEXT }),
+}, ["uptimeMs", "restarts", "lastExit"]);
+export type ProcessStatus = Of<typeof PROCESS_STATUS>;
+
 /** The fields of an entry in the journal. */
 export type Message = Readonly<Record<string, unknown>>;
 
@@ -52,6 +60,7 @@ interface End {
 
 /** What has happened since the unit was last started or stopped, not counting automatic restarts. */
 interface Course {
+  startedAtMs?: number;
   stoppedAtMs?: number;
   end?: End;
   restarts?: number;
@@ -96,7 +105,29 @@ export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts 
   return since("running", startedAtMs, `was started at ${timeText(startedAtMs)} and is running${earlier}`);
 }
 
-async function readRecords(service: string, platform: Pick<Platform, "runScript">): Promise<UnitRecords> {
+/** @param monotonicUs the system's monotonic time, which gives true ages even if the clock was set after the boot. */
+export function processStatus(records: UnitRecords, nowMs: number, monotonicUs?: number): ProcessStatus {
+  const messages = monotonicUs === undefined ? records.messages : records.messages.map((message) => ({
+    ...message,
+    __REALTIME_TIMESTAMP: nowMs * 1_000 - monotonicUs + Number(message["__MONOTONIC_TIMESTAMP"]),
+  }));
+  const course = courseOf(messages);
+  // Prefer the journal, because the application can change the time of its runtime directory.
+  const { startedAtMs = records.startedAtMs, stoppedAtMs, end, restarts = 0 } = course;
+  const ageOf = (atMs: number) => Math.max(0, Math.round(nowMs - atMs));
+  const isRunning = startedAtMs !== undefined && stoppedAtMs === undefined &&
+    !(end && end.atMs >= startedAtMs);
+  return {
+    ...isRunning && { uptimeMs: ageOf(startedAtMs) },
+    ...Object.keys(course).length > 0 && { restarts },
+    ...end && { lastExit: { ageMs: ageOf(end.atMs), cause: end.text } },
+  };
+}
+
+export async function readRecords(
+  service: string,
+  platform: Pick<Platform, "runScript">,
+): Promise<UnitRecords> {
   // systemd recreates this directory on each start. Check it first, so that any later exit shows up in the journal.
   const startedAtMs = modifiedAtMs(`/run/${RUNTIME_PARENT}/${service}`);
   // The _PID field cannot be forged.
@@ -132,6 +163,7 @@ function courseOf(messages: readonly Message[]): Course {
       isRestarting = true;
     } else if (kind === "started") {
       if (!isRestarting) course = {};
+      course.startedAtMs = atMs;
       isRestarting = false;
       [outOfMemoryAtMs, earlierEnd] = [-Infinity, course.end];
     } else if (kind === "stopped") {

@@ -22,6 +22,9 @@ export const LOCAL_FLAG = "-l";
 /** The user adds this to the `address` command if another program listens on behalf of the process. */
 export const PROXY_FLAG = "-proxy";
 
+/** The `logs` script sets this environment variable if the request can wait without blocking the handler. */
+export const MAY_WAIT_VARIABLE = "SERF_LOGS_MAY_WAIT";
+
 /** How long to wait for a process to start listening. This only affects the note about listening on loopback. */
 const LISTEN_S_MAX = 30;
 /** How long a worker's check keeps passing after it recycles itself. Covers the restart delay and the minimum uptime. */
@@ -38,7 +41,7 @@ export function scriptsOf(app: App, program: string): Map<string, string> {
   const bodies = {
     prepare: call("prepare"),
     switch: call("switch"),
-    logs: call("logs"),
+    logs: logsScript(call("logs")),
     explain: `${mayBeDeployed(name)} || exec echo "not deployed yet"\n${call('logs "$1"')}`,
     check: checkScript(name),
     address: addressScript(name),
@@ -48,6 +51,21 @@ export function scriptsOf(app: App, program: string): Map<string, string> {
   };
   const header = `#!/bin/sh\n# 'serf app add ${name}' overwrites this file.\n`;
   return new Map(Object.entries(bodies).map(([name, body]) => [name, header + body]));
+}
+
+/**
+ * A request that waits for new lines runs in the background, and the agent collects its output for up to 10 s. That way,
+ * the wait holds up neither other requests nor the agent's shutdown, and the handler is not reported as slow.
+ */
+function logsScript(call: string): string {
+  return `request=$(cat)
+call() {
+  printf %s "$request" | ${call}}
+case $request in
+  *'"isForward":true'*) export ${MAY_WAIT_VARIABLE}=1; call & ;;
+  *) call ;;
+esac
+`;
 }
 
 /** Defines `first_closed`, and ends with a command that fails if the host certainly has no version. */

@@ -232,7 +232,7 @@ function tokenHost(context: CommandContext): TokenHost {
  * Returns the address of the agent that issued the tokens in the command's token directory. Checks that the tokens
  * exist, because a systemd service can publish its address there without any.
  */
-function tokenIssuer(context: CommandContext): string | undefined {
+export function tokenIssuer(context: CommandContext): string | undefined {
   const host = tokenHost(context);
   const hasTokens = attempt(() => host.files.stat(`${tokenDirectory(host)}/${TOKEN_FILES[0].name}`));
   return hasTokens && issuerAddress(host);

@@ -1,13 +1,22 @@
 /** Implements `serf app status`, which shows each host's version and the health of its processes. */
 import { parseAppName } from "../../app/app.ts";
-import { listNames } from "../../base/human_text.ts";
+import type { LogsAnswer } from "../../app/journal.ts";
+import type { ProcessStatus } from "../../app/process_state.ts";
+import { ageText, listNames } from "../../base/human_text.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
 import type { CommandContext } from "../command.ts";
 import { columnize, goJson, type JsonValue, nameCell, printable, readFormat } from "../output.ts";
-import { withClient } from "../rpc_options.ts";
+import { tokenIssuer, withClient } from "../rpc_options.ts";
 import { type AppHost, type AppState, askForApps } from "./app_state.ts";
+import { ask } from "./log_query.ts";
 
+/** The responses of the hosts' `logs` handlers. A string says why a host has not responded. */
+type Details = ReadonlyMap<AppHost, LogsAnswer | string>;
+
+/** Long enough to show a crash during the night. */
+const RECENT_EXIT_MS = 86_400_000;
 const HEADERS = ["APP", "HOST", "VERSION", "DEPLOYMENT", "PROCESS", "HEALTH"];
 const NONE_TEXT = "No applications found. Set one up with 'serf app add'";
 const NONE_REACHABLE_TEXT =
@@ -20,10 +29,20 @@ export function status(context: CommandContext, name: string): Promise<number> {
   if (name !== "") parseAppName(name);
   return withClient(context, async (client) => {
     const { apps, deployed: { down, silent, cut } } = await askForApps(client, name);
-    if (format === "json") return ui.out(`${goJson({ apps: apps.map(appJson), down, silent, cut })}\n`);
-    const rows = [HEADERS, ...apps.flatMap(rowsOf)].map((cells) => cells.map(nameCell).join("|"));
+    // Scripts that read the table rely on its columns, and expect nothing on standard error while all hosts are up.
+    const wantsDetails = flags.bool("wide") ?? (ui.isTerminal || format === "json");
+    // Don't ask as a guest, because the agent would log its refusal.
+    const isGuest = !client.hasToken && tokenIssuer(context) !== undefined;
+    const details: Details = wantsDetails && !isGuest ? await askForDetails(client, apps) : new Map();
+    if (format === "json") {
+      return ui.out(`${goJson({ apps: apps.map((app) => appJson(app, details)), down, silent, cut })}\n`);
+    }
+    const headers = details.size > 0 ? [...HEADERS, "UPTIME", "RESTARTS"] : HEADERS;
+    const rows = [headers, ...apps.flatMap((app) => rowsOf(app, details))]
+      .map((cells) => cells.slice(0, headers.length).map(nameCell).join("|"));
     if (apps.length > 0) ui.out(`${columnize(rows)}\n`);
     else ui.err(`${down.length + silent.length === 0 ? NONE_TEXT : NONE_REACHABLE_TEXT}\n`);
+    for (const text of notesOn(apps, details)) ui.err(printable`${text}\n`);
     for (const text of absentTexts({ down, silent, older: [] })) ui.err(printable`${text}\n`);
     if (cut.length > 0) {
       ui.err(printable`The list is incomplete for ${listNames(cut)}. Use 'serf app status NAME'\n`);
@@ -31,11 +50,58 @@ export function status(context: CommandContext, name: string): Promise<number> {
   });
 }
 
-function rowsOf({ name, hosts }: AppState): string[][] {
+/** The result is empty if the client may not read logs. */
+async function askForDetails(client: RpcClient, apps: readonly AppState[]): Promise<Details> {
+  // No process has this name, so older hosts respond without reading their journal.
+  const request = { process: "-", count: 1, wantsStatus: true };
+  const details = new Map<AppHost, LogsAnswer | string>();
+  await Promise.allSettled(
+    apps.flatMap(({ name, hosts }) =>
+      hosts.filter(({ hasAnswered }) => hasAnswered).map(async (host) => {
+        const { byMember, warnings } = await ask(client, name, request, [host.member]);
+        const result = byMember.get(host.member) ?? warnings[0];
+        if (result !== undefined) details.set(host, result);
+      })
+    ),
+  );
+  return details;
+}
+
+function statusOf(details: Details, host: AppHost, process: string): ProcessStatus {
+  const answer = details.get(host);
+  return typeof answer === "object" && answer.status?.[process] || {};
+}
+
+function notesOn(apps: readonly AppState[], details: Details): string[] {
+  const exits = apps.flatMap(({ name: app, hosts }) =>
+    hosts.flatMap((host) =>
+      host.processes.flatMap(({ name }) => {
+        const { cause, ageMs = Infinity } = statusOf(details, host, name).lastExit ?? {};
+        return ageMs < RECENT_EXIT_MS ? `${app}-${name} on ${host.member} ${cause} (${ageText(ageMs)})` : [];
+      })
+    )
+  );
+  const older = [...details].filter(([, answer]) => typeof answer === "object" && !answer.status);
+  const names = [...new Set(older.map(([{ member }]) => member))].sort();
+  return [
+    ...exits,
+    ...new Set([...details.values()].filter((answer) => typeof answer === "string")),
+    ...names.length > 0
+      ? [`To see uptime and restarts, upgrade ${listNames(names)} to Serf 1.10.0 or later`]
+      : [],
+  ];
+}
+
+function rowsOf({ name, hosts }: AppState, details: Details): string[][] {
   return hosts.flatMap((host) => {
     const start = [name, host.member, host.run ? versionText(host.run) : "-", deploymentState(host)];
     const processes = host.processes.length > 0 ? host.processes : [{ name: "-", health: "unknown" }];
-    return processes.map((process) => [...start, process.name, process.health]);
+    return processes.map((process) => {
+      const { uptimeMs, restarts = "-" } = statusOf(details, host, process.name);
+      // Such as `12min`: a single word, so that awk can count the columns.
+      const uptime = uptimeMs === undefined ? "-" : ageText(uptimeMs).replace(/ |ago/g, "");
+      return [...start, process.name, process.health, uptime, String(restarts)];
+    });
   });
 }
 
@@ -43,7 +109,7 @@ function deploymentState({ run, hasAnswered }: AppHost): string {
   return run?.state ?? (hasAnswered ? "none" : "unknown");
 }
 
-function appJson({ name, hosts }: AppState): JsonValue {
+function appJson({ name, hosts }: AppState, details: Details): JsonValue {
   return {
     name,
     hosts: hosts.map((host) => ({
@@ -51,7 +117,7 @@ function appJson({ name, hosts }: AppState): JsonValue {
       version: host.run?.version ?? null,
       files: host.run?.files ?? null,
       deployment: deploymentState(host),
-      processes: host.processes,
+      processes: host.processes.map((process) => ({ ...process, ...statusOf(details, host, process.name) })),
     })),
   };
 }

@@ -5,6 +5,7 @@
 import { parseApp, parseAppName, socketPath, stateDirectory, type Step, STEPS } from "../../app/app.ts";
 import { prepare, switchVersion } from "../../app/deploy_steps.ts";
 import { EXPLAINED_LINES, LOGS_REQUEST, type LogsRequest, serveLogs } from "../../app/journal.ts";
+import { MAY_WAIT_VARIABLE } from "../../app/scripts.ts";
 import { chunksOf, type Deployment, readSentFiles } from "../../app/sent_files.ts";
 import { Caller, callStep, standardChannel } from "../../app/step_protocol.ts";
 import { Versions } from "../../app/versions.ts";
@@ -98,7 +99,8 @@ async function deploymentRequest(platform: Platform): Promise<[Deployment, Async
 async function logsRequest(explained: string | undefined, platform: Platform): Promise<LogsRequest> {
   if (explained !== undefined) return { process: explained, count: EXPLAINED_LINES, isExplanation: true };
   const payload = await readInput(platform);
-  return repair(LOGS_REQUEST, attempt(() => JSON.parse(payload)));
+  const mayWait = platform.env(MAY_WAIT_VARIABLE) !== undefined;
+  return { ...repair(LOGS_REQUEST, attempt(() => JSON.parse(payload))), mayWait };
 }
 
 async function readInput(platform: Platform): Promise<string> {

@@ -31,9 +31,9 @@ const ACTIONS: ReadonlyMap<string, Action> = new Map([
   ["add", { run: add, argsMax: Infinity, flags: ["dry-run", "host", "signers"] }],
   ["remove", { run: remove, argsMax: 0 }],
   ["run", { run, argsMax: Infinity }],
-  ["logs", { run: logs, argsMax: 1, flags: ["exclude", "n", "node"] }],
   ["env", { run: env, argsMax: Infinity, flags: ["dry-run", "unset"] }],
-  ["status", { run: status, argsMax: 0, flags: ["format"] }],
+  ["logs", { run: logs, argsMax: 1, flags: ["exclude", "f", "follow", "n", "node", "since"] }],
+  ["status", { run: status, argsMax: 0, flags: ["format", "wide"] }],
   ["restart", { run: restart, argsMax: 0, flags: ["dry-run", "format", "node", "tag"] }],
   // These two actions are internal. Only the scripts and units that `add` generates use them.
   ["call", { run: call, argsMax: 2 }],
@@ -53,6 +53,20 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   "rollback": ["rollback"],
 };
 
+/** How to do what other tools do with these subcommands. */
+const ALTERNATIVES: ReadonlyMap<string, string> = new Map([
+  [
+    "scale",
+    "Give each worker its own Procfile line, and list them all in 'serf app add'. See 'Run several workers' in apps.md",
+  ],
+  ["releases", "To list the versions that were deployed, run 'serf deployed -history NAME'"],
+  [
+    "stop",
+    "To stop a process until the next rollout or reboot, run 'sudo systemctl stop NAME-PROCESS' on its host. " +
+    "To take the application off a host, use 'serf app remove'",
+  ],
+]);
+
 const OWN_FLAGS = [
   flag(
     "dry-run",
@@ -67,6 +81,8 @@ const OWN_FLAGS = [
     "=TEXT",
     "With 'logs', hide the lines that contain this text. Hidden lines don't count toward -n. May be repeated.",
   ),
+  flag("f", "bool", "", "Short for -follow."),
+  flag("follow", "bool", "", "With 'logs', keep printing new lines until you press Ctrl-C."),
   {
     ...FORMAT_FLAG,
     about: "With 'status' and 'restart', the output format: text or json. The default is text.",
@@ -88,12 +104,24 @@ const OWN_FLAGS = [
       "Pass 'none' to stop requiring signatures.",
   ),
   flag(
+    "since",
+    "duration",
+    "=DURATION",
+    "With 'logs', show the lines from this period, such as the last 10m.",
+  ),
+  flag(
     "tag",
     "list",
     " key=regexp",
     "With 'restart', select only members with a matching tag. May be repeated.",
   ),
   flag("unset", "list", "=KEY", "With 'env', remove this environment variable. May be repeated."),
+  flag(
+    "wide",
+    "bool",
+    "",
+    "With 'status', also show uptime, restarts and recent exits. This is the default in a terminal and for JSON.",
+  ),
 ];
 
 export default defineCommand<Platform>({
@@ -163,7 +191,8 @@ function unknownAction(word: string): CommandFailure {
   const nearest = nearestWord(word, PUBLIC_ACTIONS);
   const meant = Object.keys(SYNONYMS).find((command) => SYNONYMS[command]!.includes(word)) ??
     (nearest && `app ${nearest}`);
-  const hint = meant ? `Did you mean 'serf ${meant}'?` : `Use one of: ${PUBLIC_ACTIONS.join(", ")}`;
+  const hint = ALTERNATIVES.get(word) ??
+    (meant ? `Did you mean 'serf ${meant}'?` : `Use one of: ${PUBLIC_ACTIONS.join(", ")}`);
   return new CommandFailure(printable`Unknown subcommand '${hideKeys(word)}'. ${hint}`);
 }
 
@@ -171,10 +200,6 @@ function unknownAction(word: string): CommandFailure {
 function unknownFlag(arg: string, name: string, { flags = [] }: Action): CommandFailure {
   const typed = arg.replace(/[=\s].*/s, "");
   const nearest = nearestWord(typed.replace(/^\W+/, ""), [...flags, ...RPC_FLAGS.map((each) => each.name)]);
-  const hint = name === "logs" && /^--?f(?:ollow)?$/.test(typed)
-    ? "To follow a log, run 'journalctl -f -u NAME-PROCESS' on its host"
-    : nearest === undefined
-    ? "'serf app -h' lists the flags"
-    : `Did you mean -${nearest}?`;
+  const hint = nearest === undefined ? "'serf app -h' lists the flags" : `Did you mean -${nearest}?`;
   return new CommandFailure(printable`Unknown flag ${hideKeys(typed)} for 'serf app ${name}'. ${hint}`);
 }
