@@ -82,9 +82,21 @@ export const RUN_EXTRAS = objectOf({
   isRefused: FLAG,
   /** The services that had to be healthy after this run, but had no health check when it failed. */
   lostServices: listOf(TEXT),
+  /** The health checks that still had time to pass when the wait for them was cut short, which failed the run. */
+  awaitedChecks: listOf(TEXT),
   /** The revision at which this version was last retained without a new run. The cursors have advanced to it. */
   currentAt: REVISION,
-}, ["cause", "files", "intent", "eventRevision", "hasNotBegun", "isRefused", "lostServices", "currentAt"]);
+}, [
+  "cause",
+  "files",
+  "intent",
+  "eventRevision",
+  "hasNotBegun",
+  "isRefused",
+  "lostServices",
+  "awaitedChecks",
+  "currentAt",
+]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export const NAME_RECORD = objectOf({
