@@ -40,7 +40,7 @@ const EVENT_MS = 5_000;
 /** The delay before retrying a catch-up that ended before any handler started. */
 const RETRY_MS = 1_000;
 /**
- * How often to poll the health checks after a run timed out waiting for them. The services are held out of DNS, so
+ * How often to poll the health checks after a run stopped waiting for them. If the services are held or drained,
  * there is no tag change to signal that the checks are passing.
  */
 const LATE_CHECKS_MS = 1_000;
@@ -98,7 +98,11 @@ export class Deployer {
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
     this.#host.files.review((value) => this.#needsFiles(value));
-    const watchMs = this.holds.length === 0 ? this.monitor.noteRelapses() : Infinity;
+    const unproven = records.all.filter((record) => this.monitor.noteLateStart(record));
+    const watchMs = Math.min(
+      this.holds.length === 0 ? this.monitor.noteRelapses() : Infinity,
+      unproven.length > 0 ? LATE_CHECKS_MS : Infinity,
+    );
     if (watchMs < Infinity) clock.arm(this.#timer, watchMs);
     const waiting = retained.table.values.filter(({ name }) => this.monitor.notePass(records.of(name)));
     void this.#publishHolds();

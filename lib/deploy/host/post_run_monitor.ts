@@ -69,7 +69,7 @@ export class PostRunMonitor {
 
   /**
    * Fails a run whose checks have not passed yet, because the wait is being cut short. Otherwise, a version that never
-   * worked could become a rollback target.
+   * worked could become a rollback target. {@linkcode noteLateStart} reverses this if the checks pass after all.
    * @param name the event whose handlers are about to run again, or undefined if the agent is stopping.
    */
   stopWaiting(name?: string): void {
@@ -78,8 +78,29 @@ export class PostRunMonitor {
       if (name !== undefined && name !== request.name) continue;
       const reason = services.failureOf(scope.checks, (check) => watch.starting.has(check));
       const waitedMs = Math.round((clock.nowMs() - watch.endedMs) / 1_000) * 1_000;
-      if (reason !== "" && watch.starting.size > 0) this.fail(request.name, timeoutOf(waitedMs, reason));
+      if (reason === "" || watch.starting.size === 0) continue;
+      this.fail(request.name, { ...timeoutOf(waitedMs, reason), awaitedChecks: [...watch.starting] });
     }
+  }
+
+  /**
+   * Marks the last run as successful if {@linkcode stopWaiting} failed it, and its checks pass now.
+   * @returns true while the host is still waiting for those checks to pass.
+   */
+  noteLateStart(record: NameRecord): boolean {
+    const { records, services } = this.#host;
+    const last = begunRuns(record).at(-1);
+    if (last?.cause !== "checks" || last.awaitedChecks === undefined) return false;
+    const { awaitedChecks, cause: _, ...run } = last;
+    // Look up the awaited checks by name, so that draining or removing one doesn't count as a pass.
+    const all = services.checks?.report().serviceChecks ?? [];
+    const awaited = all.filter(({ name }) => awaitedChecks.includes(name));
+    if (awaited.length < awaitedChecks.length) return false;
+    const counted = countedChecks(services, checkedBy(this.#state.handlersOf(record.name)));
+    if ([...awaited, ...counted].some(({ status }) => status !== "passing")) return true;
+    records.put(record, { ...run, state: "ok", failure: "" });
+    void records.save();
+    return false;
   }
 
   /** The services that still have time to pass their checks after a run. */
@@ -133,6 +154,7 @@ export class PostRunMonitor {
         state: "failed",
         failure: failure.text,
         cause: failure.cause,
+        ...failure.awaitedChecks && { awaitedChecks: failure.awaitedChecks },
         changedAtMs,
       });
     }

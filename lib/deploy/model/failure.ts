@@ -16,6 +16,8 @@ export interface Failure {
   readonly isRefusal?: boolean;
   /** True if the version has no signature that the host accepts. */
   readonly isSignatureRejected?: boolean;
+  /** Set if the only problem is that the wait for these health checks was cut short. */
+  readonly awaitedChecks?: readonly string[];
 }
 
 const TEXT_LENGTH_MAX = 512;
