@@ -12,7 +12,7 @@ import {
   userOf,
 } from "./app.ts";
 import { LISTENERS_FUNCTION } from "./listeners.ts";
-import { CLOSED_FUNCTION } from "./shell.ts";
+import { CLOSED_FUNCTION, quote } from "./shell.ts";
 
 /** The prefixes of the lines that the `start` script adds to a process's log. */
 export const STARTED_MARK = "serf: starting ";
@@ -20,6 +20,12 @@ export const EXITED_MARK = "serf: exited with code ";
 
 /** A process that exits with code 0 after running this long is recycling itself, as PHP queue workers do. */
 const RECYCLE_UPTIME_S_MIN = 30;
+
+/**
+ * Matches a Procfile line with a pipe or a `wait` command, which can exit with code 0 after its program has crashed.
+ * Quoted text counts too, because it may be the argument of `sh -c`. The pattern is for `grep -E`.
+ */
+const HIDES_CRASH = "[^|][|][^|]|([;&|({]|do |then |else )[[:space:]]*wait[^[:alnum:]_./=-]";
 
 /** A drop-in may have replaced `PATH` with the application's own directory. */
 const FIND_TOOLS = "command -v setsid >/dev/null || PATH=$PATH:/usr/bin:/bin";
@@ -59,13 +65,26 @@ if [ ! -d "$version/app" ] || [ ! -d "$version/run" ]; then
 fi`;
 }
 
+/**
+ * Sets `$run` to this unit's runtime directory, or to "" if it has none, and `$checked` to the one that the health
+ * checks read. They differ in a copy of the unit, or if a drop-in replaces the directory. Before version 240, systemd
+ * doesn't set `RUNTIME_DIRECTORY`, so the unit's name decides.
+ */
+function findRuntimeDirectory(app: string): string {
+  return `checked=${runtimeDirectory(app, "$1")}
+run=\${RUNTIME_DIRECTORY%%:*}
+case :$RUNTIME_DIRECTORY: in
+  *:"$checked":*) run=$checked ;;
+  ::) test -d "$checked" && grep -q "/${app}-$1.service$" /proc/self/cgroup && run=$checked ;;
+esac`;
+}
+
 function startScript(app: string): string {
   return `${FIND_TOOLS}
 root=${stateDirectory(app)}
-# A drop-in can add runtime directories, replace this one, or preserve its files from the previous run.
-run=${runtimeDirectory(app, "$1")}
-test -d "$run" || run=\${RUNTIME_DIRECTORY%%:*}
+${findRuntimeDirectory(app)}
 started=\${run:?the unit needs a RuntimeDirectory}/started
+# A drop-in can preserve the files of the previous run.
 rm -f "$started" "$run/foreign" "$run/uid" "$run/output"
 ${findVersion(app)}
 printf '${STARTED_MARK}%s in %s\\n' "$(cat "$version/label")" "$version/app"
@@ -95,6 +114,8 @@ fi
 trap 'while kill -0 "-$(cat "$started")"; do sleep 0.1; done; exit 0' ${STOP_SIGNALS}
 trap : ${OTHER_SIGNALS}
 exec 2>/dev/null
+# This optional variable identifies this script. A shell cannot look up the right value for the program.
+unset LISTEN_PIDFDID
 # A program uses systemd's sockets and watchdog only if these variables have its own process ID.
 # shellcheck disable=SC2016
 setsid sh -c 'exec 2>&1
@@ -102,7 +123,9 @@ setsid sh -c 'exec 2>&1
   test -z "\${WATCHDOG_PID-}" || WATCHDOG_PID=$$
   echo $$ >"$0" && exec sh "$1"' "$started" "$version/run/$1"
 code=$?
-if [ "$code" = 0 ] && [ -n "$(find "$started" ! -newermt '${RECYCLE_UPTIME_S_MIN} seconds ago')" ]; then
+if [ "$code" = 0 ] && [ "$run" = "$checked" ] &&
+  ! grep -Eq ${quote(HIDES_CRASH)} "$version/run/$1" &&
+  [ -n "$(find "$started" ! -newermt '${RECYCLE_UPTIME_S_MIN} seconds ago')" ]; then
   ln -sfT "$INVOCATION_ID" "${recycledLink("$root", "$1")}"
 fi
 echo "${EXITED_MARK}$code"
@@ -165,10 +188,13 @@ done
 
 function stoppedScript(app: string): string {
   return `${FIND_TOOLS}
-rm -f "${runtimeDirectory(app, "$1")}/started"
+${findRuntimeDirectory(app)}
+test -z "$run" || rm -f "$run/started"
 # A stop or an early exit ends the grace period that the previous run earned.
 recycled=${recycledLink(stateDirectory(app), "$1")}
-test ! -L "$recycled" || test "$(readlink "$recycled")" = "$INVOCATION_ID" || rm -f "$recycled"
+if [ "$run" = "$checked" ] && [ -L "$recycled" ]; then
+  test "$(readlink "$recycled")" = "$INVOCATION_ID" || rm -f "$recycled"
+fi
 test "$SERVICE_RESULT" = timeout || exit 0
 echo "serf: killed, because it has not stopped in time"
 ln -sfn "$INVOCATION_ID" "${killedLink(stateDirectory(app), "$1")}"
