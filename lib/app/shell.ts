@@ -3,22 +3,31 @@ import { concatBytes, NO_BYTES } from "../base/bytes.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError } from "./app.ts";
 
+/** bash prints this whenever it starts with an `LC_ALL` that isn't installed. */
+const LOCALE_WARNING = /^\S+: warning: setlocale: .*\n/gm;
+
 /** Quotes any text that has no NUL byte. Unlike `shellWord`, this accepts line breaks. */
 export function quote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 /**
- * Runs a command and returns its output, which should be short.
- * @throws {AppError} if the command fails. The message includes the output.
+ * Runs a command and returns its standard output, which should be short.
+ * @throws {AppError} if the command fails. The message includes both output streams.
  */
 export async function outputOf(command: string, platform: Pick<Platform, "runScript">): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  const onOutput = (chunk: Uint8Array) => chunks.push(chunk.slice());
-  const { failure } = await platform.runScript(command, { env: {}, input: NO_BYTES, onOutput });
-  const output = new TextDecoder().decode(concatBytes(chunks)).trim();
-  if (failure === undefined) return output;
-  throw new AppError(`'${command}' failed: ${output === "" ? failure : output}`);
+  const output: Uint8Array[] = [];
+  const errors: Uint8Array[] = [];
+  const { failure } = await platform.runScript(command, {
+    env: {},
+    input: NO_BYTES,
+    onOutput: (chunk) => output.push(chunk.slice()),
+    onErrorOutput: (chunk) => errors.push(chunk.slice()),
+  });
+  const decode = (chunks: Uint8Array[]) => new TextDecoder().decode(concatBytes(chunks));
+  if (failure === undefined) return decode(output).trim();
+  const cause = (decode(output) + decode(errors).replace(LOCALE_WARNING, "")).trim();
+  throw new AppError(`'${command}' failed: ${cause || failure}`);
 }
 
 /**

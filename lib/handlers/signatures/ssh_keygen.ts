@@ -100,7 +100,14 @@ async function sshKeygen(args: string, check: SignatureCheck, principal = ""): P
   const output = new OutputTail(OUTPUT_BYTES_MAX);
   platform.clock.arm(timer, TIMEOUT_MS);
   const { failure } = await platform.runScript(`exec ssh-keygen -Y ${args}`, {
-    env: { SIGNATURE: signaturePath, NAMESPACE: namespace, SIGNERS: signers.path, PRINCIPAL: principal },
+    env: {
+      SIGNATURE: signaturePath,
+      NAMESPACE: namespace,
+      SIGNERS: signers.path,
+      PRINCIPAL: principal,
+      // bash warns about a locale that isn't installed, and that line would be read as a principal.
+      LC_ALL: "C",
+    },
     input: manifest,
     onOutput: (chunk) => output.write(chunk),
     abort,
