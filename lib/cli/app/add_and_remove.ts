@@ -211,27 +211,38 @@ export async function remove(context: Context, name: string): Promise<number> {
   requireRootAndSystemd(platform, ACTION);
   const agentUnits = agentUnitsOf(name, platform);
   await orFail(`Error removing ${name}`, removeApp(name, platform));
+  let note = "";
   for (const unit of agentUnits) {
-    await tellOfRemoval(context, unit, name).catch((error) => {
+    note += await tellOfRemoval(context, unit, name).catch((error) => {
       const effect = `so 'serf deployed' still lists this host until the next 'serf app add ${name}'`;
       platform.ui.err(`Warning: could not notify the agent, ${effect}: ${errorText(error)}\n`);
+      return "";
     });
   }
   platform.ui.out(
     `Removed ${name} from this host. Its data stays in ${root}/data, beside its versions with their secrets.\n` +
       `To delete all that: rm -r ${root} && userdel ${userOf(name)}\n` +
-      "The agent deletes its own copies of the versions, with their .env, within 7 days.\n",
+      "The agent deletes its own copies of the versions, with their .env, within 7 days.\n" + note,
   );
   return 0;
 }
 
-/** @param unit such as `serf@cache`. */
-async function tellOfRemoval(context: Context, unit: string, app: string): Promise<void> {
-  const agent = agentOfCluster(unit.split("@")[1] ?? DEFAULT_CLUSTER, context.platform);
+/**
+ * @param unit such as `serf@cache`.
+ * @returns a note about the retained version, or "" if there is none.
+ */
+async function tellOfRemoval(context: Context, unit: string, app: string): Promise<string> {
+  const cluster = unit.split("@")[1] ?? DEFAULT_CLUSTER;
+  const agent = agentOfCluster(cluster, context.platform);
   const client = await connectToAgent(context, agent);
   try {
     await client.accepted;
     await forget(client, app);
+    if (!(await client.retained()).some(({ name }) => name === app)) return "";
+    const isImplied = cluster === DEFAULT_CLUSTER && chosenCluster(context) === undefined;
+    const command = `serf retained ${isImplied ? "" : `-cluster=${cluster} `}-delete ${app}`;
+    return `A version of ${app} stays retained in the cluster, so any host that adds ${app} will install it.\n` +
+      `After you have removed ${app} from all hosts, run: ${command}\n`;
   } finally {
     client.close();
   }
