@@ -1,11 +1,12 @@
 /** Defines `serf app`, which manages applications. Its subcommands are implemented in lib/cli/app. */
-import { AppError, parseAppName, processIn, serviceOf } from "../../app/app.ts";
+import { AppError } from "../../app/app.ts";
 import { looksLikeFlag } from "../../base/shell_command.ts";
 import { nearestWord } from "../../base/spelling.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { add, remove } from "../app/add_and_remove.ts";
 import { env } from "../app/env.ts";
 import { DEFAULT_LINES, logs } from "../app/logs.ts";
+import { hintOnArguments } from "../app/restart_hints.ts";
 import { run } from "../app/run.ts";
 import { call, serve } from "../app/steps.ts";
 import { type CommandContext, CommandFailure, defineCommand, UsageFailure } from "../command.ts";
@@ -178,12 +179,7 @@ export default defineCommand<Platform>({
 
 /** @throws {AppError} if the application name is invalid. */
 function tooManyArguments(action: string, app: string, args: readonly string[]): CommandFailure {
-  const units = args.map((process) => serviceOf(parseAppName(app), process));
-  const hint = action === "restart" && units.every((unit) => processIn(unit, app) !== undefined)
-    ? `Select hosts with -node. To restart a single process, run this on its host: sudo systemctl restart ${
-      units.join(" ")
-    }`
-    : "'serf app -h' shows the usage";
+  const hint = action === "restart" && hintOnArguments(app, args) || "'serf app -h' shows the usage";
   return new CommandFailure(`Too many arguments for 'serf app ${action}'. ${hint}`);
 }
 
