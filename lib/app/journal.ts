@@ -60,8 +60,8 @@ const LINE_LENGTH_MAX = 4_000;
 const SEARCH_MS = 5_000;
 /** The agent stops collecting the output after 10 s, and a busy host needs time to start the step. */
 const WAIT_MS = 7_000;
-/** How long to collect more lines after the first one, so that a busy log doesn't cost a request per line. */
-const BATCH_MS = 1_000;
+/** How long to collect more lines after the first one, so that a stack trace arrives in one piece. */
+const BATCH_MS = 250;
 /** How many log lines to search for the failed run. */
 export const EXPLAINED_LINES = 200;
 /** After this time, an exit no longer explains why the next run fails its check. */

@@ -56,7 +56,7 @@ complete -c serf -n '__fish_seen_subcommand_from app' -o host -x -d 'With \'add\
 complete -c serf -n '__fish_seen_subcommand_from app' -o n -x -d 'With \'logs\', the number of lines to show.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o node -x -d 'With \'logs\' and \'restart\', select only this member. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o signers -x -d 'With \'add\', accept only versions signed by a key in this allowed-signers file. The value is remembered. Pass \'none\' to stop requiring signatures.'
-complete -c serf -n '__fish_seen_subcommand_from app' -o since -x -d 'With \'logs\', show the lines from this period, such as the last 10m.'
+complete -c serf -n '__fish_seen_subcommand_from app' -o since -x -d 'With \'logs\', show the lines from this period, such as the last 10m or 24h.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o tag -x -d 'With \'restart\', select only members with a matching tag. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o unset -x -d 'With \'env\', remove this environment variable. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o wide -d 'With \'status\', also show uptime, restarts and recent exits. This is the default in a terminal and for JSON.'

@@ -7,10 +7,12 @@ import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { sleep } from "../../support/timing.ts";
 import type { CommandContext } from "../command.ts";
 import { connectToAgent } from "../rpc_options.ts";
-import { ask, askForHistory, HISTORY_LINES_MAX, mergedText, pageRequest } from "./log_query.ts";
+import { ask, askForHistory, HISTORY_LINES_MAX, mergedText, pageRequest, sourceWidth } from "./log_query.ts";
 
 /** How often to look for new hosts, and to reconnect to the agent. */
 const SCAN_MS = 1_000;
+/** The usual pause between requests. Each request starts several processes on the host. */
+const PAUSE_MS = 1_000;
 /** The pause after a failed request, and between requests to a host that cannot wait for new lines. */
 const POLL_MS = 5_000;
 /** The pause before asking a host again that is too old to be followed. */
@@ -139,11 +141,11 @@ export class LogFollower {
   /** Moves the host's position past the lines of a response. @returns the pause before the next request. */
   #advance(host: Host, { processes, lines, isCut, page }: LogsAnswer): number {
     const { name } = host;
-    const selected = processes.filter((process) => this.#isSelected(process));
-    this.#width = Math.max(this.#width, ...selected.map((process) => `${name} ${process}`.length));
+    const width = sourceWidth(name, processes, this.selection.process);
+    this.#width = Math.max(this.#width, width);
     if (lines.length > 0) host.sinceUs = lines.at(-1)!.atUs + 1;
     if (page === undefined) {
-      const why = selected.length > 0 ? "Upgrade it to Serf 1.10.0 or later" : "It does not run this process";
+      const why = width > 0 ? "Upgrade it to Serf 1.10.0 or later" : "It does not run this process";
       this.#report(host, `Cannot follow ${name}. ${why}`);
       return UPGRADE_MS;
     }
@@ -156,7 +158,8 @@ export class LogFollower {
     );
     host.fullPages = wasForward && isCut ? host.fullPages + 1 : 0;
     host.cursor = host.fullPages >= FULL_PAGES_MAX ? undefined : wasForward ? page.next : page.first;
-    return isPolled && !isCut ? POLL_MS : 0;
+    if (isCut || !wasForward) return 0;
+    return isPolled ? POLL_MS : PAUSE_MS;
   }
 
   #report(host: Host, problem: string): void {

@@ -139,7 +139,13 @@ export const askForHistory: typeof ask = async (client, app, request, nodes) => 
   return answers;
 };
 
-/** @param widthMin the minimum width of the column with the host and the process. */
+/** The width that a host needs for its name and process. 0 if it does not run the selected process. */
+export function sourceWidth(member: string, processes: readonly string[], selected: string): number {
+  const shown = processes.filter((name) => selected === "" || name === selected);
+  return Math.max(0, ...shown.map((name) => `${member} ${name}`.length));
+}
+
+/** @param widthMin keeps the column with the host and the process aligned across calls. */
 export function mergedText(byMember: Iterable<[string, LogsAnswer]>, count: number, widthMin = 0): string {
   const lines = [...byMember]
     .flatMap(([member, { lines }]) => lines.map((line) => ({ ...line, source: `${member} ${line.process}` })))

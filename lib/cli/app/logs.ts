@@ -6,7 +6,14 @@ import { listNames } from "../../base/human_text.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { withClient } from "../rpc_options.ts";
 import { LogFollower } from "./log_follower.ts";
-import { askForHistory, HISTORY_LINES_MAX, mergedText, pageRequest, type Request } from "./log_query.ts";
+import {
+  askForHistory,
+  HISTORY_LINES_MAX,
+  mergedText,
+  pageRequest,
+  type Request,
+  sourceWidth,
+} from "./log_query.ts";
 
 export const DEFAULT_LINES = 50;
 
@@ -42,7 +49,11 @@ export async function logs(
     : { process, count: LINES_MAX, search };
   return await withClient(context, async (client) => {
     const answers = await askForHistory(client, app, request, nodes);
-    ui.out(mergedText(answers.byMember, count));
+    const widths = Array.from(
+      answers.byMember,
+      ([name, { processes }]) => sourceWidth(name, processes, process),
+    );
+    ui.out(mergedText(answers.byMember, count, isFollowing ? Math.max(0, ...widths) : 0));
     for (const warning of answers.warnings) ui.err(`${printableLine(warning)}\n`);
     const processes = new Set([...answers.byMember.values()].flatMap(({ processes }) => processes));
     if (processes.size === 0) throw new CommandFailure(`No host with the application ${app} responded`);

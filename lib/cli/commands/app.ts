@@ -108,7 +108,7 @@ const OWN_FLAGS = [
     "since",
     "duration",
     "=DURATION",
-    "With 'logs', show the lines from this period, such as the last 10m.",
+    "With 'logs', show the lines from this period, such as the last 10m or 24h.",
   ),
   flag(
     "tag",
