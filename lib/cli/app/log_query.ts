@@ -45,7 +45,9 @@ export class Answers {
     for (const [name, why] of lost) this.failures.set(name, why);
     if (type === "decline") this.#declined.add(from);
     if (type !== "response") return;
-    const answer = readStored(LOGS_ANSWER, attempt(() => JSON.parse(new TextDecoder().decode(payload))));
+    // The handler's shell can print a warning first, for example about a locale that isn't installed.
+    const json = new TextDecoder().decode(payload).trimEnd().split("\n").at(-1)!;
+    const answer = readStored(LOGS_ANSWER, attempt(() => JSON.parse(json)));
     if (answer === undefined) this.failures.set(from, "its response is not a log");
     else this.byMember.set(from, this.#filtered(answer));
   }

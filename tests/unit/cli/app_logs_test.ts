@@ -205,3 +205,11 @@ Deno.test("a cursor reaches the shell only as one quoted word", async () => {
   await serveLogs(parseApp("shop", ["web=80"]), { request: () => request, say() {} }, platform);
   ok(command.endsWith(String.raw` --cursor='x'\'' + _PID=1 $(id)' _SYSTEMD_UNIT=shop-web.service`), command);
 });
+
+Deno.test("app logs reads a response that follows a warning from the host's shell", async () => {
+  const { web1, history } = cluster();
+  const respond = web1.respond.bind(web1);
+  web1.respond = async (request) => `sh: warning: setlocale: LC_ALL\n${await respond(request)}\n`;
+  web1.log(["one"]);
+  deepEqual((await history(50)).byMember.get("web1").lines.map(({ text }) => text), ["one"]);
+});
