@@ -51,7 +51,8 @@ export class ExtraFile {
 
   /** See {@linkcode LineFile.save}. */
   save(): Promise<string> {
-    return this.#file?.save() ?? Promise.resolve("the agent has no snapshot");
+    return this.#file?.save() ??
+      Promise.resolve("the agent has no snapshot, or could not open SNAPSHOT.extra");
   }
 
   close(): void {

@@ -66,7 +66,7 @@ const LEGACY_ROLLOUT = objectOf({
  * @param saved undefined if the rollout has ended.
  * @returns why saving failed, or "" on success.
  */
-export async function saveRollout(
+export function saveRollout(
   { extras, records }: LeaderContext,
   saved: SavedRollout | undefined,
 ): Promise<string> {
@@ -74,8 +74,7 @@ export async function saveRollout(
     { ...saved, settings: { ...saved.settings, retain: retainsWith(saved.settings, saved.plan) } };
   extras.set(KEY, toStored(SAVED_ROLLOUT, saved));
   const text = legacy === undefined ? "" : JSON.stringify(toStored(LEGACY_ROLLOUT, legacy));
-  const faults = await Promise.all([records.saveLeading(text), extras.save()]);
-  return faults[0] || faults[1];
+  return records.saveLeading(text);
 }
 
 /**

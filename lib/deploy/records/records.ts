@@ -188,10 +188,10 @@ export class Records {
 
   /** @returns the reason why the records may not survive a power failure, or "" if they are safely on disk. */
   async save(): Promise<string> {
-    if (this.#file === undefined) return "the agent has no snapshot";
+    if (this.#file === undefined) return "the agent has no snapshot, or could not open SNAPSHOT.deployed";
     // Save the extra fields too. Without them, a run would appear to have had no files.
-    const [fault] = await Promise.all([this.#file.save(), this.#options.extras.save()]);
-    return fault;
+    const faults = await Promise.all([this.#file.save(), this.#options.extras.save()]);
+    return faults[0] || faults[1];
   }
 
   close(): void {

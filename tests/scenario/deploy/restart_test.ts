@@ -110,6 +110,29 @@ Deno.test("A host does not restart if it would not return, or could not remember
   deepEqual([h1.runs, h2.runs], [[], []]);
 });
 
+for (const suffix of [".deployed", ".extra"]) {
+  Deno.test(`An agent does not restart until it can write SNAPSHOT${suffix} again`, async () => {
+    const [fleet, leader, host] = await startRestarting("agent", { size: 1 });
+    const disk = host.disks.get(`/s${suffix}`);
+    disk.capacityBytes = 0;
+    match(`${await fleet.rollOut(leader, "v1")}`, /^h1 failed its deployment record would be lost.*no space/);
+    disk.capacityBytes = Infinity;
+    deepEqual([await fleet.rollOut(leader, "v2"), host.payloads], [["h1 ok"], ["v2"]]);
+  });
+
+  Deno.test(`An agent that could not open SNAPSHOT${suffix} fails only the rollouts that restart it`, async () => {
+    const [fleet, leader, host] = await startLed(1, ([host]) => {
+      const open = host.openStorage.bind(host);
+      host.openStorage = (path) => open(path.endsWith(suffix) ? `/none${path}` : path);
+    });
+    deepEqual(await fleet.rollOut(leader, "v1"), ["h1 ok"]);
+    host.reload({ ...HANDLER, restarts: "agent" });
+    const [result] = await fleet.rollOut(leader, "v2");
+    match(result, new RegExp(`^h1 failed .* would be lost .* could not open SNAPSHOT${suffix}`));
+    deepEqual(host.payloads, ["v1"]);
+  });
+}
+
 Deno.test("A catch-up that fails after its reboot is not repeated", async () => {
   const [fleet, leader, h1] = await startRestarting("host");
   await fleet.rollOut(leader, "v1", { retain: true, batch: "100%" });
