@@ -13,14 +13,15 @@ import { copy, prepare, Reader } from "./tutorial_hosts.ts";
 const RECORD = 'echo "$(cat "$DATA_DIR/uploads/photo")" >>"$DATA_DIR/uploads/seen"';
 const PROCFILE = `web: ${RECORD}; exec busybox httpd -f -p $PORT\nworker: ${RECORD}; exec sleep infinity\n`;
 const ROLLOUT = "cd /root; serf rollout -observe=0 -batch=2 -file=app.tar.gz";
+const AWAITS_FILES = `serf doctor -format=json | grep -F "Restore an application's only host"`;
 
 testServices("the guides work one after another on the same hosts", 3, async (hosts, shared, test) => {
   await prepare(hosts, shared);
   const [lb, ...webs] = hosts;
   const site = { hosts, lb, webs, reader: new Reader(hosts) };
-  for (
-    const step of [install, addApplications, sign, backUp, loseAllHosts, restore, rollBack, restoreOnlyHost]
-  ) {
+  const wholeCluster = [install, addApplications, sign, backUp, loseAllHosts, restore, rollBack];
+  const onlyHost = [restoreOnlyHost, restoreAfterRollback, restoreAfterSecretRollback];
+  for (const step of [...wholeCluster, ...onlyHost]) {
     if (!await test.step(step.name, () => step(site))) throw new Error(`${step.name} has failed`);
   }
 });
@@ -70,17 +71,19 @@ async function addApplications({ lb, webs, reader }) {
   await reader.follow(await block("apps", "serf app restart"));
 }
 
+async function signAs(host, version: string, part: string): Promise<void> {
+  await host.run(`set -e; cd /root; ${(await block("signing", part)).text.replace("v4", version)}`);
+}
+
 async function sign(site) {
   const { lb, webs, reader } = site;
-  const signAs = async (version, part) =>
-    await lb.run(`set -e; cd /root; ${(await block("signing", part)).text.replace("v4", version)}`);
   await lb.run(`cd /root; ssh-keygen -q -t ed25519 -N '' -f key; echo "release $(cat key.pub)" >signers`);
   for (const host of webs) await copy("/root/signers", lb, host, "/etc/serf/signers");
   await reader.follow(await block("signing", "serf app add"));
-  await signAs("v1", "# on your laptop");
-  await signAs("v1", "-keep-files -file=serf.sig");
+  await signAs(lb, "v1", "# on your laptop");
+  await signAs(lb, "v1", "-keep-files -file=serf.sig");
   await pack(lb, { Procfile: PROCFILE, health: "", "index.html": "second" });
-  await signAs("v2", "# on your laptop");
+  await signAs(lb, "v2", "# on your laptop");
   await lb.run(`${ROLLOUT} -retain -keep-files -file=serf.sig shop v2 && serf app restart -node=web2 shop`);
   await expectVersion(site, "v2", "second");
 }
@@ -140,26 +143,81 @@ async function rollBack(site) {
 
 /** Only web1 runs the blog. */
 async function restoreOnlyHost(site) {
-  const { lb, webs: [host] } = site;
-  await pack(lb, { Procfile: WEB, health: "", "index.html": "second blog" });
-  await lb.run(`${ROLLOUT} -retain -file=.env blog b2`);
+  await deployBlog(site, "b2", "two");
+  await backUpOnlyHost(site);
+  await replaceOnlyHost(site);
+  await expectBlog(site, "b2", "two");
+  await expectVersion(site, "v1", "first");
+}
+
+/** The shop, which also runs on web2, gets a new version after the backup and must keep it. */
+async function restoreAfterRollback(site) {
+  const { lb } = site;
+  await backUpOnlyHost(site);
+  await pack(lb, { Procfile: PROCFILE, health: "", "index.html": "third" });
+  await signAs(lb, "v3", "# on your laptop");
+  await lb.run(`${ROLLOUT} -retain -keep-files -file=serf.sig shop v3`);
+  await deployBlog(site, "b3", "three");
+  await lb.run("serf rollback -observe=0 blog");
+  await replaceOnlyHost(site);
+  await chooseVersion(site, "rollout", "b2");
+  await expectBlog(site, "b2", "two");
+  await expectVersion(site, "v3", "third");
+}
+
+/** The backup has two sets of files for one payload, and cannot show that the newer one was rolled back. */
+async function restoreAfterSecretRollback(site) {
+  const { lb } = site;
+  await deployBlog(site, "b2", "wrong");
+  await backUpOnlyHost(site);
+  await lb.run("serf rollback -observe=0 blog");
+  await replaceOnlyHost(site);
+  const [_newer, older] = (await lb.run("serf deployed -history blog")).match(/b2@\w+/g);
+  await chooseVersion(site, "rollback", older);
+  await expectBlog(site, "b2", "two");
+  await expectVersion(site, "v3", "third");
+}
+
+async function deployBlog({ lb }, version: string, secret: string): Promise<void> {
+  await pack(lb, { Procfile: WEB, health: "", "index.html": version });
+  await lb.run(`mkdir -p /root/blog; echo SECRET=${secret} >/root/blog/.env`);
+  await lb.run(`${ROLLOUT} -retain -file=blog/.env blog ${version}`);
+}
+
+async function expectBlog({ lb, webs: [host] }, version: string, secret: string): Promise<void> {
+  await lb.untilSucceeds(`serf app status blog | grep -E 'web1 +${version}(@\\w+)? +ok +web +passing'`);
+  equal(await host.run("busybox wget -qO- http://127.0.0.1:8081"), version);
+  equal(await host.run("serf app run blog printenv SECRET"), `${secret}\n`);
+  await lb.untilSucceeds("! serf doctor -format=json | grep files-missing");
+}
+
+async function backUpOnlyHost({ webs: [host] }): Promise<void> {
   await host.run("rm /root/serf-*.tar.gz");
   await runBlock(host, "service", 'tar -czf "$BACKUP"');
+}
+
+/** Wipes web1, gives it a new machine ID, and restores it from its backup. */
+async function replaceOnlyHost({ lb, webs: [host] }): Promise<void> {
   await host.run(
     `set -e; systemctl stop serf; serf app remove blog; serf app remove shop; apt-get purge -y serf
-    rm -rf /etc/serf /var/lib/serf /var/lib/serf-apps`,
+    rm -rf /etc/serf /var/lib/serf /var/lib/serf-apps
+    id=$(mktemp -p /run); systemd-id128 new >$id; chmod 444 $id; mount --bind $id /etc/machine-id`,
   );
   await lb.run("rm -rf /var/lib/serf/snapshot.files; systemctl restart serf");
   await runBlock(host, "install", "apt-get install ./serf_");
   const backup = "BACKUP=$(ls serf-*.tar.gz)";
   await runBlock(host, "service", "var/lib/serf/keyring.json &&", backup);
   await host.run("serf app add blog && serf app add shop");
-  await lb.untilSucceeds(`serf doctor -format=json | grep -F "Restore an application's only host"`);
-  await expectVersion(site, "v1", "first");
+  await lb.untilSucceeds(AWAITS_FILES);
+  await lb.untilSucceeds("serf app status shop | grep -E 'web1 .* ok +web +passing'");
   await runBlock(host, "service", "var/lib/serf/snapshot.files", backup);
-  await lb.untilSucceeds("serf app status blog | grep -E 'web1 +b2 +ok +web +passing'");
-  equal(await host.run("busybox wget -qO- http://127.0.0.1:8081"), "second blog");
-  equal(await host.run("serf app run blog printenv DATABASE_PASSWORD"), "s3cret#1\n");
-  await expectVersion(site, "v1", "first");
-  await lb.untilSucceeds("! serf doctor -format=json | grep files-missing");
+  await host.run("serf app add blog");
+}
+
+/** Runs a command from the guide's table, after checking that the host did not guess a version. */
+async function chooseVersion({ lb, webs: [host] }, command: string, version: string): Promise<void> {
+  await lb.untilSucceeds(AWAITS_FILES);
+  await host.run("test ! -e /var/lib/serf-apps/blog/current");
+  const [line] = new RegExp(`serf ${command}.*(?= shop VERSION)`).exec(await readDocument("docs/service.md"));
+  match(await lb.run(`${line} blog ${version}`), /^Done: 1 ok\. Retained$/m);
 }
