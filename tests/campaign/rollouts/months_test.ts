@@ -5,7 +5,7 @@ import { Site } from "../../lab/rollouts/months/site.ts";
 import { obstacleLines, violationsOf } from "../../lab/rollouts/months/tally.ts";
 import { deepEqual, match } from "../../support/assert.ts";
 
-Deno.test("A team that deploys zone by zone gets through a day", async () => {
+Deno.test("A team that deploys zone by zone meets no obstacle or violation in one simulated day", async () => {
   const month = await new Month(4, {}).play(1);
   deepEqual([...obstacleLines(month), ...violationsOf(month)], []);
 });

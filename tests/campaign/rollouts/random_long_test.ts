@@ -1,7 +1,7 @@
 import { TEST_SEED } from "../../support/property.ts";
 import { assertSeeds } from "./seeds.ts";
 
-Deno.test("Rollouts keep their rules in many random fleets", async () => {
+Deno.test("Rollouts follow the deployment rules in many random fleets", async () => {
   const rules = [
     "spare",
     "proof",

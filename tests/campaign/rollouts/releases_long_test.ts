@@ -1,7 +1,7 @@
 import { TEST_SEED } from "../../support/property.ts";
 import { assertSeeds } from "./seeds.ts";
 
-Deno.test("Rollbacks keep their rules in many random histories", async () => {
+Deno.test("Rollbacks follow the deployment rules in many random histories", async () => {
   const rules = [
     "never-worked",
     "named",

@@ -1,6 +1,6 @@
 import { assertSeeds } from "./seeds.ts";
 
-Deno.test("Rollbacks keep their rules in random histories", async () => {
+Deno.test("Rollbacks follow the deployment rules in random histories", async () => {
   await assertSeeds(
     1,
     4,

@@ -21,7 +21,7 @@ function assertNoViolation(tally: Tally): void {
   );
 }
 
-Deno.test("No sequence of two operations violates an invariant, and few rollbacks refuse", async () => {
+Deno.test("No sequence of two operations violates an invariant, and few rollbacks are refused", async () => {
   const tally = new Tally();
   for (const family of FAMILIES) for await (const verdict of allSequences(family, 2)) tally.add(verdict);
   assertNoViolation(tally);

@@ -1,7 +1,7 @@
 import { runTrial } from "../../lab/rollouts/sequences/trial.ts";
 import { deepEqual } from "../../support/assert.ts";
 
-Deno.test("The judge follows a failed release, its repair, a canary and their rollbacks", async () => {
+Deno.test("The judge finds no violation in a failed release, its fix, a canary and their rollbacks", async () => {
   const operations = [
     "v1 R app=1 env=e1",
     "v2 R K app=2 fail=b",

@@ -12,7 +12,7 @@ const FAST = { observe: "0s" };
 const rowsOf = (deployed) => deployedLines(deployed).join("\n").replace(/ +/g, " ").split("\n");
 
 for (const outcome of ["breaks", "crashes"]) {
-  Deno.test(`The output and the explanation of a version that ${outcome} outlast its automatic rollback`, async () => {
+  Deno.test(`If a version ${outcome} its service, its output and explanation are still shown after the automatic rollback`, async () => {
     const [fleet, leader, h1] = await startLed(2, (hosts) => {
       for (const host of hosts) host.configure({ checks: [{ ...CHECK, explain: "why" }] });
     });
@@ -38,7 +38,7 @@ for (const outcome of ["breaks", "crashes"]) {
   });
 }
 
-Deno.test("The output of a failed prepare outlasts the automatic rollback of the other hosts", async () => {
+Deno.test("The output of a failed `prepare` is still shown after the other hosts roll back automatically", async () => {
   const [fleet, leader, h1, h2] = await startLed(2, (hosts) => {
     hosts[1].configure({ eventHandlers: [{ ...HANDLER, prepare: "build" }] });
   });
@@ -65,7 +65,7 @@ const RETURNS = {
 };
 
 for (const [what, [filterNodes, goBack]] of Object.entries(RETURNS)) {
-  Deno.test(`A version has the name of its releaser after ${what}`, async () => {
+  Deno.test(`serf deployed still shows who first released a version after ${what}`, async () => {
     const [fleet, leader, ...hosts] = await startLed(2);
     await fleet.rollOut(leader, "v1", { ...FAST, user: "ci" });
     await fleet.pass(300_000);
@@ -84,7 +84,7 @@ for (const [what, [filterNodes, goBack]] of Object.entries(RETURNS)) {
   });
 }
 
-Deno.test("A repair of one host keeps the name of the releaser, and one of all hosts has its own", async () => {
+Deno.test("Redeploying a version changes the user shown by serf deployed only if it goes to all hosts", async () => {
   const [fleet, leader] = await startLed(2);
   await fleet.rollOut(leader, "v1", { ...FAST, user: "ci" });
   await fleet.rollOut(leader, "v1", { ...FAST, user: "bob", filterNodes: ["h1"] });
@@ -93,7 +93,7 @@ Deno.test("A repair of one host keeps the name of the releaser, and one of all h
   match(rowsOf(await fleet.deployed(leader))[0], /by bob on h0$/);
 });
 
-Deno.test("Where payloads are equal, messages have the ids of the files", async () => {
+Deno.test("Messages include the file set's ID when two versions have the same payload", async () => {
   const [fleet, leader, h1] = await startWithFiles(2);
   const good = await planWith(fleet, leader, "v", "A");
   await fleet.finish(good);

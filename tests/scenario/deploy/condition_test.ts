@@ -34,7 +34,7 @@ Deno.test("only_if skips a host before its drain, and the host does not catch up
   deepEqual([dns.least, h1.runs, h1.others.filter((run) => run.endsWith("v1"))], [2, [], []]);
 });
 
-Deno.test("A failure of only_if fails the host before its drain, and exit code 0 lets it run", async () => {
+Deno.test("A host fails before it drains if only_if fails, and deploys if only_if exits with code 0", async () => {
   const [fleet, leader, h1, h2] = await startWithConditions(0, 2);
   deepEqual(await fleet.rollOut(leader, "v1"), [
     "h1 ok",
@@ -43,7 +43,7 @@ Deno.test("A failure of only_if fails the host before its drain, and exit code 0
   deepEqual([h1.payloads, h2.payloads, h2.isInDns], [["v1"], [], true]);
 });
 
-Deno.test("only_if also guards a plain event and a catch-up, which releases a new host", async () => {
+Deno.test("only_if also applies to plain events and catch-ups, and a new host that it skips enters DNS", async () => {
   const [fleet, leader, h1, h2] = await startWithConditions(0, 99);
   await fleet.retain(leader, "v1");
   await fleet.pass(10_000);
@@ -54,7 +54,7 @@ Deno.test("only_if also guards a plain event and a catch-up, which releases a ne
 });
 
 for (const outcome of ["breaks", "crashes"]) {
-  Deno.test(`The result and the log explain a version that ${outcome}`, async () => {
+  Deno.test(`If a version ${outcome} its service, the result and the log include the output of 'explain'`, async () => {
     const [fleet, leader, h1] = await startLed(
       2,
       (hosts) => hosts.map((host) => host.configure({ checks: [{ ...CHECK, explain: "why" }] })),
@@ -74,7 +74,7 @@ for (const outcome of ["breaks", "crashes"]) {
   });
 }
 
-Deno.test("A rollback fetches a payload that is too long for a list of runs", async () => {
+Deno.test("A rollback restores a payload that is too long to be included in the list of runs", async () => {
   const [fleet, leader, h1] = await startLed(1, () => {}, 1);
   await restartWithLargeEvents(fleet);
   const long = "x".repeat(2_000);
@@ -104,7 +104,7 @@ Deno.test("A new host runs its second handler if only_if skips the first", async
   deepEqual([h1.payloads, h1.isInDns], [["v1"], true]);
 });
 
-Deno.test("A failed catch-up is over when only_if says that its repetition is not needed", async () => {
+Deno.test("A failed catch-up is no longer retried once only_if skips it", async () => {
   let asked = 0;
   const [fleet, leader, h1] = await startLed(1, ([host]) => {
     host.configure({ eventHandlers: [{ ...HANDLER, only_if: "due", retries: 5 }] });

@@ -7,7 +7,7 @@ import { bytesOf, startLed } from "./fleet.ts";
 const screenOf = (deployed) =>
   deployedLines(deployed).join("\n").replace(/\d+ (s|min) ago/g, "AGO").replace(/ +/g, " ").split("\n");
 
-Deno.test("Any member shows the versions, the failed and the running runs, and who cannot tell", async () => {
+Deno.test("Any member shows the versions, the runs that failed or are in progress, and the members that could not report", async () => {
   const [fleet, leader, h1, h2, h3, h4, h5] = await startLed(
     6,
     (hosts) => hosts[5].configure({ protocol: 2, eventHandlers: [] }),
@@ -34,7 +34,7 @@ Deno.test("Any member shows the versions, the failed and the running runs, and w
   await rejects(fleet.until(survey.log("h6", "deploy")), /older than 1\.4\.0/);
 });
 
-Deno.test("A host keeps its last 20 runs over a power cut, also those of plain events", async () => {
+Deno.test("A host still has its last 20 runs after a power cut, even if plain events started them", async () => {
   const [fleet, leader, h1] = await startLed(1);
   for (let i = 1; i <= 22; i++) {
     leader.agent.userEvent("deploy", bytesOf(i === 22 ? "x".repeat(65) : `v${i}`), i % 2 === 0);
@@ -48,7 +48,7 @@ Deno.test("A host keeps its last 20 runs over a power cut, also those of plain e
   match(lines[0], /^deploy sha256:[0-9a-f]{16} h1/);
 });
 
-Deno.test("The doctor warns of a canary after ten minutes, and its advice ends that", async () => {
+Deno.test("The doctor warns about a canary after ten minutes, and the suggested rollback clears the warning", async () => {
   const [fleet, leader] = await startLed(2);
   const findings = async () => (await fleet.until(leader.agent.diagnose(false))).findings;
   await fleet.rollOut(leader, "v1", { retain: true });

@@ -10,7 +10,7 @@ const DAY_MS = 24 * 3_600_000;
 /** A set of the fleet's files, with its list. */
 const SET_BYTES = 2 * PIECE_BYTES + 1_000;
 
-Deno.test("files: old sets make room, but not the present, the retained or the last good one", async () => {
+Deno.test("files: a host deletes old file sets to make room, but not the current, retained or last good set", async () => {
   const [fleet, leader, host] = await startWithFiles(1);
   const deploy = async (sets: number, payload: string, letter: string, options = {}) => {
     host.largeFiles.disk.capacityBytes = RESERVE_BYTES + sets * SET_BYTES;
@@ -44,7 +44,7 @@ async function startTight(sets: number, handlers = [FILE_HANDLER]) {
   return [fleet, leader, host];
 }
 
-Deno.test("files: a dry run deletes nothing, and tells whether the real one has room", async () => {
+Deno.test("files: a dry run deletes nothing, and reports whether the rollout would have enough disk space", async () => {
   const [fleet, , host] = await startTight(2.5);
   const { disk } = host.largeFiles;
   await rejects(planWith(fleet, host, "v3", "C", { dryRun: true }), /the files need/);
@@ -61,7 +61,7 @@ Deno.test("files: a dry run deletes nothing, and tells whether the real one has 
   equal(keptBy(host), "AB");
 });
 
-Deno.test("files: a leader that is a target deletes an old set only if its own copy fits too", async () => {
+Deno.test("files: a leader that is also a target deletes an old set only if that makes room for its handler's copy too", async () => {
   const [fleet, , host] = await startTight(2.5);
   await rejects(send(fleet, host, "v3", "C"), /the files need 34 MB on its disk. Free at least 1.6 MB there/);
   await fleet.pass(1_000);
@@ -72,7 +72,7 @@ Deno.test("files: a leader that is a target deletes an old set only if its own c
   equal(keptBy(host), "BC");
 });
 
-Deno.test("files: so does a leader that reads a pipe, whose size is unknown", async () => {
+Deno.test("files: a leader keeps its old sets if a file from a pipe turns out not to fit", async () => {
   const [fleet, , host] = await startTight(3.5);
   const upload = host.agent.deployments.files.upload("deploy");
   const pipe = async () => {
@@ -88,14 +88,14 @@ Deno.test("files: so does a leader that reads a pipe, whose size is unknown", as
   equal(keptBy(host), "AB");
 });
 
-Deno.test("files: a target with two handlers deletes an old set only if both copies fit", async () => {
+Deno.test("files: a target with two handlers keeps its old sets if deleting them would not make room for both copies", async () => {
   const [fleet, leader, host] = await startTight(3, [FILE_HANDLER, { ...FILE_HANDLER, command: "other" }]);
   match((await send(fleet, leader, "v3", "C"))[0], /^h1 failed the files need/);
   await fleet.pass(1_000);
   equal(keptBy(host), "AB");
 });
 
-Deno.test("files: they go once the value is deleted and the handler is gone, in either order", async () => {
+Deno.test("files: a host deletes its sets once both the retained value and the handler are removed, in either order", async () => {
   const [fleet, leader, a, b, c] = await startWithFiles(3);
   for (const letter of "ABC") await send(fleet, leader, "", letter, { ...RETAIN, batch: "100%" });
   a.reload();
@@ -110,7 +110,7 @@ Deno.test("files: they go once the value is deleted and the handler is gone, in 
   await fleet.reach(() => b.largeFiles.disk.files.size + c.largeFiles.disk.files.size === 0);
 });
 
-Deno.test("files: if only the handler is gone, they stay for seven days, also over a restart", async () => {
+Deno.test("files: a host keeps its sets for seven days after their handler is removed, even across restarts", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   await send(fleet, leader, "v0", "Z", RETAIN);
   await fleet.until(leader.agent.deployments.retained.delete("deploy"));

@@ -12,7 +12,7 @@ const lastOf = (...hosts) => hosts.map((host) => seen.get(host).at(-1));
 const findingsOf = ({ agent }) =>
   diagnoseWithoutLinks(agent.reporter.report()).filter(({ code }) => code === "files-missing");
 
-Deno.test("files: all targets fetch before the first drain, others get the payload alone, and the leader keeps nothing", async () => {
+Deno.test("files: targets fetch the files before the first drain, handlers without `files` get only the payload, and the leader keeps no copy", async () => {
   const [fleet, leader, a, b, plain] = await startWithFiles(
     3,
     (hosts) => hosts[2].configure({ eventHandlers: [HANDLER] }),
@@ -37,7 +37,7 @@ Deno.test("files: all targets fetch before the first drain, others get the paylo
   await rejects(planWith(fleet, leader, "v2", "B", { filterNodes: ["h3"] }), /No target accepts files/);
 });
 
-Deno.test("files: they are part of the version, for -skip-current, for deployed and for rollbacks", async () => {
+Deno.test("files: -skip-current, serf deployed and rollbacks treat the files as part of the version", async () => {
   const [fleet, leader, a, b, plain] = await startWithFiles(
     3,
     (hosts) => hosts[2].configure({ eventHandlers: [HANDLER] }),
@@ -79,7 +79,7 @@ Deno.test("files: they are part of the version, for -skip-current, for deployed 
   deepEqual(lastOf(b), ["v1 A"]);
 });
 
-Deno.test("files: a failure with the same payload is a first deployment only if no other set has worked", async () => {
+Deno.test("files: a failed rollout counts as a first deployment only if its payload never worked with other files", async () => {
   const [fleet, leader, a] = await startWithFiles(1);
   const fail = async (letter) => {
     a.behave = () => ({ ms: 100, outcome: "fails" });
@@ -95,7 +95,7 @@ Deno.test("files: a failure with the same payload is a first deployment only if 
   deepEqual(lastOf(a), ["v1 A"]);
 });
 
-Deno.test("files: a host keeps the present set, the retained one and two good ones, so going back needs no upload", async () => {
+Deno.test("files: a host keeps the current set, the retained set and two good sets, so a rollback needs no upload", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   await send(fleet, leader, "v1", "A", RETAIN);
   for (const [payload, letter] of [["v2", "B"], ["v3", "C"], ["v4", "D"], ["v5", "E"]]) {
@@ -114,7 +114,7 @@ Deno.test("files: a host keeps the present set, the retained one and two good on
   deepEqual([seen.get(a).slice(-2), keptBy(a), keptBy(b)], [["v6 F", "v5 E"], "ADE", "ACDE"]);
 });
 
-Deno.test("files: without -file, a run gets the newest set that was not taken back, or fails before its drain", async () => {
+Deno.test("files: without -file, a run gets its payload's newest set that was not rolled back, or fails before it drains", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   await send(fleet, leader, "v1", "A");
   await send(fleet, leader, "v2", "B");
@@ -143,7 +143,7 @@ Deno.test("files: without -file, a run gets the newest set that was not taken ba
   match(deployedLines(await fleet.deployed(leader))[0], /v3 .*FAILED.*no live member has the files/);
 });
 
-Deno.test("files: a host without room fails before its drain, and a damaged kept copy is fetched again", async () => {
+Deno.test("files: a host that is short of disk space fails before it drains, and a damaged stored set is fetched again", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   await send(fleet, leader, "v1", "A");
   b.largeFiles.disk.capacityBytes = b.largeFiles.disk.usedBytes + LITTLE_ROOM;
@@ -157,7 +157,7 @@ Deno.test("files: a host without room fails before its drain, and a damaged kept
   deepEqual(seen.get(a), ["v1 A", "v2 B", "v1 A"]);
 });
 
-Deno.test("files: a new host gets the retained set after the sender has left, and never an older one for its payload", async () => {
+Deno.test("files: a new host gets the retained set after the sender has left, and never an older set with the same payload", async () => {
   const [fleet, leader, a, b, fresh] = await startWithFiles(3, () => {}, 2);
   await send(fleet, leader, "cert", "A", RETAIN);
   b.agent.shutdown();
@@ -179,7 +179,7 @@ Deno.test("files: a new host gets the retained set after the sender has left, an
   deepEqual([seen.get(fresh), findingsOf(fresh)], [["cert B"], []]);
 });
 
-Deno.test("files: hosts whose files are lost serve what they have after a minute, and later catch up in turn", async () => {
+Deno.test("files: hosts that cannot fetch the retained set serve their old version after a minute, and later catch up one at a time", async () => {
   const [fleet, leader, a, b, holder] = await startWithFiles(3);
   await send(fleet, leader, "v1", "A", RETAIN);
   for (const host of [a, b]) await fleet.until(host.restart("host", 1e9));
@@ -198,7 +198,7 @@ Deno.test("files: hosts whose files are lost serve what they have after a minute
   deepEqual([dns.least, keptBy(a)], [1, "AB"]);
 });
 
-Deno.test("files: what a cut rollout has left is deleted, on targets and on a leader that restarts", async () => {
+Deno.test("files: the leader and the targets delete the unused files of a rollout that a power cut interrupted", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   a.behave = () => ({ ms: 5_000, outcome: "works" });
   (await planWith(fleet, leader, "v1", "A")).start();
@@ -215,7 +215,7 @@ Deno.test("files: what a cut rollout has left is deleted, on targets and on a le
   deepEqual([leader, a, b].map(keptBy), ["", "A", ""]);
 });
 
-Deno.test("files: each handler has its own copy, and an agent warns of files without a key", async () => {
+Deno.test("files: each handler gets its own copy, and an agent warns if it accepts files without encryption", async () => {
   const [fleet, leader, host] = await startWithFiles(1);
   host.reload(FILE_HANDLER, { ...FILE_HANDLER, command: "deploy again" });
   await send(fleet, leader, "v1", "A");
@@ -224,7 +224,7 @@ Deno.test("files: each handler has its own copy, and an agent warns of files wit
   ok(!leader.log.some((line) => line.includes("is not enforced")));
 });
 
-Deno.test("files: the advised rollout of the same files repairs a host that has long waited for them", async () => {
+Deno.test("files: resending the files, as the doctor suggests, repairs a host that could not fetch them", async () => {
   const [fleet, leader, holder, fresh] = await startWithFiles(2, () => {}, 1);
   await send(fleet, leader, "v1", "A", RETAIN);
   await fresh.start(leader);
@@ -240,7 +240,7 @@ Deno.test("files: the advised rollout of the same files repairs a host that has 
   deepEqual([rollout.view().sending.lacking, ...lastOf(fresh), findingsOf(fresh)], [[], "v1 A", []]);
 });
 
-Deno.test("files: an event outside the order does not make an older set the newest", async () => {
+Deno.test("files: repeated events with -coalesce=false always get their payload's newest set", async () => {
   const [fleet, leader, host] = await startWithFiles(1);
   await send(fleet, leader, "cert", "A");
   await send(fleet, leader, "cert", "B");
@@ -252,7 +252,7 @@ Deno.test("files: an event outside the order does not make an older set the newe
   deepEqual(seen.get(host), ["cert A", "cert B", "cert B", "cert B"]);
 });
 
-Deno.test("files: hosts that only_if has skipped keep the retained set for later ones", async () => {
+Deno.test("files: a host skipped by only_if keeps the retained set for hosts that join later", async () => {
   const [fleet, leader, skipped, fresh] = await startWithFiles(2, ([first]) => {
     const runScript = first.runScript;
     first.configure({ eventHandlers: [{ ...FILE_HANDLER, only_if: "never" }] });

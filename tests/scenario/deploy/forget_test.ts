@@ -7,7 +7,7 @@ async function hostsOf(fleet, leader) {
   return [...new Set(deployments.flatMap(({ runs }) => runs).flatMap(({ members }) => members))].sort();
 }
 
-Deno.test("a host that has forgotten a name keeps only its retained files, and catches up again", async () => {
+Deno.test("a host that forgets a deployment keeps only the retained files, and catches up when its handler returns", async () => {
   const [fleet, leader, h1] = await startWithFiles(2);
   await send(fleet, leader, "v1", "A");
   await send(fleet, leader, "v2", "B", { retain: true });
@@ -23,7 +23,7 @@ Deno.test("a host that has forgotten a name keeps only its retained files, and c
   deepEqual(seen.get(h1), ["v1 A", "v2 B", "v2 B"]);
 });
 
-Deno.test("a run that is open does not bring a forgotten record back", async () => {
+Deno.test("a run in progress does not recreate the record of a forgotten deployment", async () => {
   const [fleet, leader, h1] = await startWithFiles(1);
   h1.behave = () => ({ ms: 60_000, outcome: "works" });
   const rollout = await planWith(fleet, leader, "v1", "A");

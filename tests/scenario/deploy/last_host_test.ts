@@ -16,7 +16,7 @@ async function startWithSickHost() {
   return [fleet, leader, h1, h2];
 }
 
-Deno.test("A rollback that fails on one of two hosts leaves the other one, and says so at once", async () => {
+Deno.test("A rollback that fails on one of two hosts stops immediately, and leaves the last healthy host alone", async () => {
   const [fleet, leader, h1] = await startWithSickHost();
   await fleet.rollOut(leader, "v2", FAST);
   const dns = fleet.watchDns(leader);
@@ -35,7 +35,7 @@ Deno.test("A rollback that fails on one of two hosts leaves the other one, and s
   deepEqual(h1.payloads, ["v1", "v2", "v1"]);
 });
 
-Deno.test("-auto-rollback does not take the last host either", async () => {
+Deno.test("-auto-rollback does not drain the last healthy host", async () => {
   const [fleet, leader, h1, h2] = await startWithSickHost();
   const dns = fleet.watchDns(leader);
   await fleet.rollOut(leader, "v2", { ...FAST, autoRollback: true });
@@ -43,7 +43,7 @@ Deno.test("-auto-rollback does not take the last host either", async () => {
   deepEqual([dns.least, h1.payloads, h2.payloads], [1, ["v1", "v2"], ["v1", "v2", "v1"]]);
 });
 
-Deno.test("A failed host blocks nothing once it is drained or dead", async () => {
+Deno.test("A failed host no longer blocks rollouts once it is drained or down", async () => {
   const [fleet, leader, h1, h2] = await startWithSickHost();
   await fleet.rollOut(leader, "v2", FAST);
   h2.behave = () => ({ ms: 100, outcome: "fails" });
@@ -56,7 +56,7 @@ Deno.test("A failed host blocks nothing once it is drained or dead", async () =>
   deepEqual(h1.payloads, ["v1", "v2", "v4", "v5"]);
 });
 
-Deno.test("A failed host that still serves lets the next one go", async () => {
+Deno.test("The next host may deploy if the host that failed is still serving", async () => {
   const [fleet, leader, h1] = await startLed(2);
   h1.behave = () => ({ ms: 100, outcome: "fails" });
   equal((await fleet.rollOut(leader, "v1", { ...FAST, maxFailures: "1" }))[1], "h2 ok");
@@ -71,7 +71,7 @@ function startWithCondition(size) {
     }));
 }
 
-Deno.test("only_if does not hide that a repeated rollout has failed, until the host is repaired", async () => {
+Deno.test("A host that only_if skips after a failed run counts as failed until its checks pass", async () => {
   const [fleet, leader, h1] = await startWithCondition(1);
   h1.behave = () => ({ ...WORKS, atEnd: () => h1.isBroken = true });
   await fleet.rollOut(leader, "v1", { ...FAST, retain: true });
@@ -84,7 +84,7 @@ Deno.test("only_if does not hide that a repeated rollout has failed, until the h
 });
 
 for (const [when, results] of [["during", ["h1 failed", "h2 ok"]], ["before", ["h2 ok"]]]) {
-  Deno.test(`A host that only_if skips, and that breaks ${when} the rollout: ${results}`, async () => {
+  Deno.test(`If a host skipped by only_if breaks ${when} the rollout, the results are: ${results}`, async () => {
     const [fleet, leader, h1, h2] = await startWithCondition(2);
     await fleet.rollOut(leader, "v1", { ...FAST, filterNodes: ["h1"] });
     h2.behave = () => (h1.isBroken = true, { ...WORKS, ms: 10_000 });
@@ -112,7 +112,7 @@ function startSelfRegistering(handler) {
 
 const UNDRAINED = { command: "deploy", events: ["user:deploy"] };
 for (const handler of [HANDLER, UNDRAINED, { ...HANDLER, services: ["web"] }]) {
-  Deno.test(`A service that loses its check is not serving: ${Object.keys(handler)}`, async () => {
+  Deno.test(`A run fails if it removes its service's health check (handler keys: ${Object.keys(handler)})`, async () => {
     const [fleet, leader, h1, h2] = await startSelfRegistering(handler);
     deepEqual(await fleet.rollOut(leader, "v1", FAST), ["h1 ok", "h2 ok"]);
     for (const _attempt of [1, 2]) {
@@ -130,7 +130,7 @@ for (const handler of [HANDLER, UNDRAINED, { ...HANDLER, services: ["web"] }]) {
   });
 }
 
-Deno.test("The key services lets a deployment remove a service", async () => {
+Deno.test("A deployment may remove a service that the handler's `services` key leaves out", async () => {
   const [fleet, leader, h1, h2] = await startSelfRegistering(UNDRAINED);
   await fleet.rollOut(leader, "bad", FAST);
   for (const host of [h1, h2]) host.reload({ ...UNDRAINED, services: [] });
@@ -139,7 +139,7 @@ Deno.test("The key services lets a deployment remove a service", async () => {
 
 for (const [services, wasBroken] of [[undefined, true], [undefined, false], [["web"], true]]) {
   const isAdvised = services === undefined && wasBroken;
-  Deno.test(`The advice of the key services, with ${services} and a check that failed before: ${wasBroken}`, async () => {
+  Deno.test(`A failure suggests 'services' only if that key is unset and the check was already failing (services: ${services}, failing: ${wasBroken})`, async () => {
     const [fleet, leader, h1] = await startLed(1);
     h1.reload({ ...HANDLER, ...services && { services } });
     h1.isBroken = wasBroken;

@@ -9,7 +9,7 @@ async function lastRelease(fleet, viewer) {
   return release;
 }
 
-Deno.test("The last release is no repair and no rollback", async () => {
+Deno.test("Neither a repair nor a rollback counts as the last release", async () => {
   const [fleet, leader, h1] = await startLed(2);
   await fleet.rollOut(leader, "v1", { ...FAST, retain: true, user: "alice" });
   await fleet.pass(60_000);
@@ -25,14 +25,14 @@ Deno.test("The last release is no repair and no rollback", async () => {
   deepEqual(await lastRelease(fleet, h1), { ...v2, isTakenBack: true });
 });
 
-Deno.test("A release is not taken back while a host outside the rollback has it", async () => {
+Deno.test("A release is not shown as rolled back while an unselected host still runs it", async () => {
   const [fleet, leader] = await startLed(2);
   for (const version of ["v1", "v2"]) await fleet.rollOut(leader, version, FAST);
   await fleet.finish(await fleet.planRollback(leader, { ...FAST, filterNodes: ["h1"] }));
   equal((await lastRelease(fleet, leader)).isTakenBack, false);
 });
 
-Deno.test("A retained event is a release without a selection", async () => {
+Deno.test("A retained event counts as a release to all hosts", async () => {
   const [fleet, leader] = await startLed(2);
   await fleet.retain(leader, "v1");
   await fleet.pass(10_000);
@@ -50,7 +50,7 @@ const RESTARTS = {
 };
 
 for (const [what, restart] of Object.entries(RESTARTS)) {
-  Deno.test(`The leader reports a release as cut after ${what}, and only once`, async () => {
+  Deno.test(`The leader reports a release as interrupted after ${what}, and logs that only once`, async () => {
     const [fleet, leader, h1] = await startLed(3);
     await fleet.rollOut(leader, "v1", FAST);
     (await fleet.plan(leader, "v2", { user: "alice" })).start();
@@ -66,7 +66,7 @@ for (const [what, restart] of Object.entries(RESTARTS)) {
   });
 }
 
-Deno.test("A release that its leader resumes is not cut", async () => {
+Deno.test("A release is not reported as interrupted if its leader resumes it after a planned restart", async () => {
   const [fleet, , h1, h2] = await startLed(2, (hosts) => {
     for (const host of hosts) host.configure({ eventHandlers: [{ ...HANDLER, restarts: "agent" }] });
   });

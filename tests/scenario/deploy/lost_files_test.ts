@@ -27,7 +27,7 @@ async function rollBack(fleet, leader) {
 }
 
 for (const accident of ["a full disk", "a damaged header"]) {
-  Deno.test(`lost files: after ${accident}, a single host returns to the right files`, async () => {
+  Deno.test(`lost files: after ${accident}, a single host rolls back to the right files`, async () => {
     const [fleet, leader, host] = await startWithFiles(1);
     await fleet.until(leader.agent.leave());
     await send(fleet, host, "v1", "A");
@@ -57,7 +57,7 @@ Deno.test("lost files: a run that restarts the agent keeps its files", async () 
   equal(seen.get(host).at(-1), "v1 A");
 });
 
-Deno.test("lost files: without a note, the host gets the files that a peer has run", async () => {
+Deno.test("lost files: a host with no record of a version's files rolls back to the files that a peer deployed", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   await send(fleet, leader, "v1", "A");
   await send(fleet, leader, "v2", "B");
@@ -67,7 +67,7 @@ Deno.test("lost files: without a note, the host gets the files that a peer has r
   deepEqual([a, b].map((host) => seen.get(host).at(-1)), ["v2 B", "v2 B"]);
 });
 
-Deno.test("lost files: if only the release tells of them, the rollback is refused", async () => {
+Deno.test("lost files: a rollback is refused if only the release still records that the version had files", async () => {
   const [fleet, leader, host] = await startWithFiles(1);
   await send(fleet, leader, "v1", "A");
   await restart(fleet, host, leader, () => damageBoth(host));
@@ -75,7 +75,7 @@ Deno.test("lost files: if only the release tells of them, the rollback is refuse
   await rejects(rollBack(fleet, leader), /No live member has the files of v1 any more/);
 });
 
-Deno.test("lost files: a run that may have had either of two sets gets neither", async () => {
+Deno.test("lost files: a rollback is refused if the earlier run could have used either of two file sets", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   await send(fleet, leader, "v1", "A");
   await send(fleet, leader, "v1", "B");
@@ -86,7 +86,7 @@ Deno.test("lost files: a run that may have had either of two sets gets neither",
   deepEqual([a, b].map((host) => seen.get(host).at(-1)), ["v2 C", "v1 B"]);
 });
 
-Deno.test("lost files: a version that has had none still gives an empty directory", async () => {
+Deno.test("lost files: a rollback to a version that never had files still provides an empty directory", async () => {
   for (const isLost of [false, true]) {
     const [fleet, leader, host] = await startWithFiles(1);
     host.reload(HANDLER);

@@ -31,7 +31,7 @@ async function outlive(command: string, meanwhile = (_host) => {}) {
 }
 
 for (const command of ["deploy", "build"]) {
-  Deno.test(`files: the command '${command}' keeps them over restarts of the agent, until it exits`, async () => {
+  Deno.test(`files: the '${command}' command keeps its files until it exits, even across agent restarts`, async () => {
     const { fleet, script, restart, files } = await outlive(command);
     deepEqual(files(), ["app"]);
     await restart();
@@ -42,7 +42,7 @@ for (const command of ["deploy", "build"]) {
   });
 }
 
-Deno.test("files: a process that has the handler's ID after a boot does not keep them", async () => {
+Deno.test("files: a handler's files are deleted after a reboot, even if another process has its PID", async () => {
   const { files } = await outlive("deploy", (host) => host.bootedMs = host.clock.nowMs());
   deepEqual(files(), []);
 });

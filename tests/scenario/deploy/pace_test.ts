@@ -18,7 +18,7 @@ async function endOf(fleet, rollout) {
 }
 
 for (const crashing of [0, 3]) {
-  Deno.test(`A service that crashes after 5 s on host ${crashing + 1} of 4 stops it, even with a slow check`, async () => {
+  Deno.test(`A rollout fails if the service crashes after 5 s on host ${crashing + 1} of 4, even with a long check interval`, async () => {
     const [fleet, leader, ...hosts] = await startLed(
       4,
       (all) => all.map((host) => host.configure({ checks: [{ ...CHECK, interval: "1m" }] })),
@@ -37,7 +37,7 @@ for (const crashing of [0, 3]) {
 }
 
 for (const fault of ["its check", "its agent"]) {
-  Deno.test(`A finished host stops the rollout if ${fault} fails later`, async () => {
+  Deno.test(`A rollout stops if a host has finished deploying and ${fault} then fails`, async () => {
     const [fleet, leader, h1, h2] = await startLed(3);
     h2.behave = () => ({ ms: 30_000, outcome: "works" });
     const rollout = await start(fleet, leader, "v1");
@@ -48,7 +48,7 @@ for (const fault of ["its check", "its agent"]) {
   });
 }
 
-Deno.test("Further jobs name the first, wait in their order, and only then plan", async () => {
+Deno.test("Queued rollouts say what they are waiting for, run in order, and choose their targets when they start", async () => {
   const [fleet, leader, h1, h2, h3] = await startLed(3, () => {}, 2);
   const dns = fleet.watchDns(leader);
   const first = await start(fleet, leader, "v1", { user: "alice" });
@@ -63,7 +63,7 @@ Deno.test("Further jobs name the first, wait in their order, and only then plan"
   deepEqual([h1.payloads, h3.payloads, dns.least], [["v1", "v2", "v3"], ["v2", "v3"], 1]);
 });
 
-Deno.test("Two names take turns if they drain one service, and run at once otherwise", async () => {
+Deno.test("Rollouts of different events take turns if they drain the same service, and overlap otherwise", async () => {
   const checks = [CHECK, { tags: { api: "81" }, command: "true" }];
   const eventHandlers = [
     { ...HANDLER, services: ["web"] },
@@ -84,7 +84,7 @@ Deno.test("Two names take turns if they drain one service, and run at once other
   match(`${exitCode} ${fault}`, /^1 Gave up after -wait=1m0s for the roll-out of 'deploy v1'/);
 });
 
-longTest("A lease holds in a fleet too large for its renewals, and ends soon after its leader", async () => {
+longTest("A lease holds in a large fleet, and expires soon after its leader dies", async () => {
   const [fleet, leader, h1, ...others] = await startLed(
     70,
     (all) => all.map((host) => host.configure({ checks: [] })),
@@ -100,7 +100,7 @@ longTest("A lease holds in a fleet too large for its renewals, and ends soon aft
   equal(second.view().end.summary, "Done: 1 ok");
 });
 
-Deno.test("The next host waits until the leader sees the tags of the last one again", async () => {
+Deno.test("The next host waits until the leader sees the previous host back in service", async () => {
   const [fleet, leader, h1] = await startLed(3);
   const dns = fleet.watchDns(leader);
   const rollout = await start(fleet, leader, "v1", { observe: "0s" });
@@ -111,7 +111,7 @@ Deno.test("The next host waits until the leader sees the tags of the last one ag
   deepEqual([await fleet.finish(rollout), dns.least], [["h1 ok", "h2 ok", "h3 ok"], 2]);
 });
 
-Deno.test("The last healthy host waits for another one, but no repair does", async () => {
+Deno.test("A failing host deploys without waiting, but the last healthy host waits for a spare", async () => {
   const [fleet, leader, h1, h2, h3] = await startLed(3, undefined, 2);
   h1.behave = () => ({ ms: 100, outcome: "breaks" });
   await fleet.rollOut(leader, "v1");
@@ -126,7 +126,7 @@ Deno.test("The last healthy host waits for another one, but no repair does", asy
   deepEqual([h1.payloads, h2.payloads], [["v1", "v2", "v3"], []]);
 });
 
-Deno.test("A minimum that the user has written narrows the batch", async () => {
+Deno.test("An explicit -min-healthy reduces the batch size", async () => {
   const [fleet, leader] = await startLed(5);
   const dns = fleet.watchDns(leader);
   deepEqual([(await fleet.rollOut(leader, "v1", { batch: "100%", minHealthy: "50%" })).length, dns.least], [
@@ -135,7 +135,7 @@ Deno.test("A minimum that the user has written narrows the batch", async () => {
   ]);
 });
 
-Deno.test("-skip-current -retain runs nothing twice, also if no host is left, and after a restart", async () => {
+Deno.test("-skip-current -retain runs nothing twice, even if all hosts are skipped or one restarts", async () => {
   const [fleet, leader, h1, h2] = await startLed(2);
   const options = { retain: true, skipCurrent: true };
   await fleet.rollOut(leader, "v1", { filterNodes: ["h1"] });
@@ -156,7 +156,7 @@ Deno.test("-skip-current -retain runs nothing twice, also if no host is left, an
   ], ["h1"]]);
 });
 
-Deno.test("-retain takes a selection if each live target outside it has the payload", async () => {
+Deno.test("-retain is allowed with -tag only if every live target outside the selection has the payload", async () => {
   const [fleet, leader, , h2, h3] = await startLed(
     3,
     ([h1]) => h1.configure({ tags: new Map([["env", "prod"]]) }),
@@ -190,7 +190,7 @@ Deno.test("A host that leaves before its turn is skipped and named, and one that
   });
 });
 
-Deno.test("A handler that hangs shows its output, the next rollout names it, and any member can end it", async () => {
+Deno.test("A hanging handler's output is shown, the next rollout suggests -stop -kill, and any member can kill it", async () => {
   const [fleet, leader, h1, h2] = await startLed(2);
   h1.behave = HANGS;
   const first = await start(fleet, leader, "v1");
@@ -218,7 +218,7 @@ Deno.test("A handler that hangs shows its output, the next rollout names it, and
   ], []]);
 });
 
-Deno.test("A leader that is cut off with a minority retains only with the flag", async () => {
+Deno.test("A leader on the minority side of a partition retains a version only with -retain-minority", async () => {
   const fleet = await new Fleet(3).start();
   const [a, ...others] = fleet.hosts;
   fleet.network.faults.partition([[`${a.ip}:7946`], others.map(({ ip }) => `${ip}:7946`)]);
@@ -243,7 +243,7 @@ Deno.test("Rollouts for single hosts of one service take turns", async () => {
   equal(dns.least, 3);
 });
 
-Deno.test("A skipped canary that fails stops the rest, and a stopped observation is no success", async () => {
+Deno.test("Stopping a rollout during the observation exits with code 1, and a skipped canary that fails stops the next rollout", async () => {
   const [fleet, leader, h1] = await startLed(3);
   const canary = await start(fleet, leader, "v1", { filterNodes: ["h1"], observe: "5m" });
   await fleet.pass(10_000);
@@ -254,7 +254,7 @@ Deno.test("A skipped canary that fails stops the rest, and a stopped observation
   equal((await endOf(fleet, rest)).summary, "Stopped: 1 ok, 1 failed, 1 not started");
 });
 
-Deno.test("A rollout that waits for the host that it has broken gives way to the repair", async () => {
+Deno.test("A rollout that is waiting for a host that it broke yields to the rollout with the fix", async () => {
   const [fleet, leader, h1, h2] = await startLed(2);
   h1.behave = (payload) => ({ ms: 100, outcome: payload === "bad" ? "breaks" : "works" });
   const bad = await start(fleet, leader, "bad", { maxFailures: "1" });

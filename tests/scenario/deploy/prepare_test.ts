@@ -25,7 +25,7 @@ async function versionsOf(fleet, leader, withHistory = false) {
   );
 }
 
-Deno.test("prepare has the handler's files, and the host serves until it has ended", async () => {
+Deno.test("`prepare` gets the handler's files, and the host keeps serving while it runs", async () => {
   const [fleet, leader, h1] = await startWithFiles(1, withBuild(FILE_HANDLER));
   const sent = send(fleet, leader, "slow", "A");
   h1.after(15_000, () => h1.wasServing = h1.isInDns && h1.builds.length === 1);
@@ -35,7 +35,7 @@ Deno.test("prepare has the handler's files, and the host serves until it has end
   deepEqual([...h1.largeFiles.disk.files.keys()], h1.largeFiles.disk.pieces);
 });
 
-Deno.test("A host whose prepare fails keeps its version, also after many attempts and a restart", async () => {
+Deno.test("A host keeps its version if `prepare` fails, even after many attempts and a restart", async () => {
   const [fleet, leader, h1] = await startLed(1, withBuild());
   await fleet.rollOut(leader, "v1", { ...FAST, retain: true });
   const dns = fleet.watchDns(leader);
@@ -55,7 +55,7 @@ Deno.test("A host whose prepare fails keeps its version, also after many attempt
   deepEqual(h1.payloads, ["v1"]);
 });
 
-Deno.test("A host without room for the files has a failed run, which version 1.5.0 does not hear of", async () => {
+Deno.test("A host without room for the files records a failed run, but does not report it to 1.5.0 agents", async () => {
   const [fleet, leader, h1] = await startWithFiles(1);
   await send(fleet, leader, "v1", "A");
   h1.largeFiles.disk.capacityBytes = LITTLE_ROOM;
@@ -74,7 +74,7 @@ Deno.test("A host without room for the files has a failed run, which version 1.5
   }
 });
 
-Deno.test("prepare runs before the handler of a plain event, and a catch-up repeats it only with retries", async () => {
+Deno.test("`prepare` runs before the handler of a plain event, and a catch-up repeats it only as often as `retries` allows", async () => {
   const [fleet, leader, h1, h2] = await startLed(2, withBuild({ ...HANDLER, retries: 2 }), 1);
   await fleet.retain(leader, "v1");
   await fleet.pass(10_000);
@@ -97,7 +97,7 @@ Deno.test("A rollback after a failed prepare is refused, and runs nothing", asyn
   deepEqual(h1.payloads, ["v1", "v2"]);
 });
 
-Deno.test("The timeout of the handler ends prepare", async () => {
+Deno.test("The handler's timeout also applies to `prepare`", async () => {
   const [fleet, leader] = await startLed(1, withBuild({ ...HANDLER, timeout: "5s" }));
   deepEqual(await fleet.rollOut(leader, "slow"), [
     "h1 failed it could not prepare this version: ended after its timeout of 5s",
@@ -105,7 +105,7 @@ Deno.test("The timeout of the handler ends prepare", async () => {
 });
 
 for (const kill of [true, false]) {
-  Deno.test(`-stop ${kill ? "-kill ends prepare" : "lets prepare end, and the next one waits for it"}`, async () => {
+  Deno.test(`-stop ${kill ? "-kill kills `prepare`" : "lets `prepare` finish, and the next rollout waits for it"}`, async () => {
     const [fleet, leader, h1] = await startLed(1, withBuild());
     const first = await fleet.plan(leader, "slow");
     first.start();
@@ -144,7 +144,7 @@ Deno.test("In a rollback, prepare and the handler get SERF_TRIGGER=rollback", as
   }
 });
 
-Deno.test("After a failed prepare, a check that fails is not explained, and a corrected version is advised first", async () => {
+Deno.test("If `prepare` fails, the result omits the output of `explain`, and first suggests a corrected version", async () => {
   const [fleet, leader] = await startLed(1, (hosts) => {
     withBuild()(hosts);
     hosts[0].configure({ checks: [{ tags: { web: "80" }, command: "absent", explain: "why" }] });
@@ -165,7 +165,7 @@ Deno.test("After a failed prepare, a check that fails is not explained, and a co
   match(advice, /^To continue, roll out a corrected version, or repair h1 and rerun the rollout$/m);
 });
 
-Deno.test("An automatic rollback says so if no host has begun the version", async () => {
+Deno.test("An automatic rollback reports that it changes nothing if no host started deploying the version", async () => {
   const [fleet, leader] = await startLed(2, withBuild());
   await fleet.rollOut(leader, "v1", FAST);
   const bad = await fleet.plan(leader, "bad", { ...FAST, autoRollback: true });

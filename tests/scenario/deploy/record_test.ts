@@ -15,7 +15,7 @@ const stateOf = ({ agent }) => agent.serf.localMember().copies[0].state;
 
 for (const other of [LOGGER, NOTIFIER]) {
   for (const cause of ["a reload", "a lost tag"]) {
-    Deno.test(`A host fails if ${cause} takes its handler during the drain, although '${other.command}' remains`, async () => {
+    Deno.test(`A host fails if ${cause} removes its handler during the drain, even though the '${other.command}' handler remains`, async () => {
       const [fleet, leader, h1] = await startLed(
         1,
         ([h1]) => h1.configure({ tags: WEB, eventHandlers: [FOR_ROLE, other] }),
@@ -38,7 +38,7 @@ for (const other of [LOGGER, NOTIFIER]) {
   }
 }
 
-Deno.test("The tags of a failing check count for handlers and for -tag, but not with may_fail or after a drain", async () => {
+Deno.test("Handlers and -tag still match the tags of a failing check, unless it sets may_fail or the service is drained", async () => {
   const [fleet, leader, h1, h2, h3] = await startLed(3, (hosts) => {
     for (const host of hosts) host.configure({ eventHandlers: [FOR_CHECK] });
     hosts[2].configure({ checks: [{ ...CHECK, may_fail: true }] });
@@ -75,7 +75,7 @@ const LOSSES = {
 };
 
 for (const [loss, cause] of Object.entries(LOSSES)) {
-  Deno.test(`A canary does not go back after ${loss}`, async () => {
+  Deno.test(`A canary does not revert to the retained version after ${loss}`, async () => {
     const [fleet, leader, h1] = await startLed(1);
     await fleet.rollOut(leader, "v1", { retain: true });
     await fleet.rollOut(leader, "v2");
@@ -87,7 +87,7 @@ for (const [loss, cause] of Object.entries(LOSSES)) {
   });
 }
 
-Deno.test("A host catches up with a handler that it gets later, although another has run, and no edit runs it again", async () => {
+Deno.test("A handler added later catches up even if another handler already ran, and does not run again when edited", async () => {
   const forDb = { ...HANDLER, command: "database", tags: { db: "yes" } };
   const [fleet, leader, h1, h2] = await startLed(2, ([h1, h2]) => {
     h1.configure({ eventHandlers: [FOR_ROLE, forDb, NOTIFIER] });
@@ -107,8 +107,8 @@ Deno.test("A host catches up with a handler that it gets later, although another
 
 for (const isDry of [true, false]) {
   const title = isDry
-    ? "A dry run with a wrong clock changes nothing"
-    : "A host warns if a value replaces a later one";
+    ? "A dry run with a wrong clock does not affect the order of later values"
+    : "A host warns if a retained value replaces one with a later timestamp";
   Deno.test(title, async () => {
     const fleet = await new Fleet(2).start();
     const [a, b] = fleet.hosts;
@@ -140,14 +140,14 @@ async function withNewHost(handler, behave) {
   return [fleet, leader, host];
 }
 
-Deno.test("A new host whose handler needs the tag of its check is out until it has deployed", async () => {
+Deno.test("A new host stays out of DNS until it has deployed, even if its handler requires the health check's tag", async () => {
   const [fleet, leader, host] = await withNewHost(FOR_CHECK, WORKS);
   await host.start(leader);
   await fleet.reach(() => host.isInDns);
   deepEqual(host.payloads, ["v1"]);
 });
 
-Deno.test("A new host that gets its check and its handler by a reload is out until it has deployed", async () => {
+Deno.test("A new host stays out of DNS until it has deployed, even if a reload adds its check and handler", async () => {
   const [fleet, leader, host] = await withNewHost(HANDLER, WORKS);
   await host.configure({ checks: [], eventHandlers: [] }).start(leader);
   await fleet.pass(20_000);
@@ -158,7 +158,7 @@ Deno.test("A new host that gets its check and its handler by a reload is out unt
   deepEqual(host.payloads, ["v1"]);
 });
 
-Deno.test("A new host that is killed during its catch-up stays out", async () => {
+Deno.test("A new host stays out of DNS if it loses power during its catch-up", async () => {
   const [fleet, leader, host] = await withNewHost(HANDLER, WORKS);
   await host.start(leader);
   await fleet.reach(() => host.runs.length > 0);
@@ -171,13 +171,13 @@ Deno.test("A new host that is killed during its catch-up stays out", async () =>
 
 const RELEASES = {
   "a successful run": (fleet, leader) => fleet.rollOut(leader, "v2"),
-  "drain -off": (fleet, _leader, host) => fleet.until(host.agent.hostServices.drain(false)),
-  "the deletion of the value": (fleet, leader) =>
+  "an operator runs drain -off": (fleet, _leader, host) => fleet.until(host.agent.hostServices.drain(false)),
+  "the retained value is deleted": (fleet, leader) =>
     fleet.until(leader.agent.deployments.retained.delete("deploy")),
 };
 
 for (const [what, release] of Object.entries(RELEASES)) {
-  Deno.test(`A new host whose catch-up has failed is out until ${what}`, async () => {
+  Deno.test(`A new host whose catch-up failed stays out of DNS until ${what}`, async () => {
     const [fleet, leader, host] = await withNewHost(HANDLER, FAILS);
     await host.start(leader);
     await fleet.pass(30_000);
@@ -199,7 +199,7 @@ for (const [what, release] of Object.entries(RELEASES)) {
   });
 }
 
-Deno.test("'retries' repeats a catch-up with pauses that double, and no more often than it says", async () => {
+Deno.test("A failed catch-up is retried with exponential backoff, at most `retries` times", async () => {
   for (const retries of [10, 2]) {
     const [fleet, leader, host] = await withNewHost(
       { ...HANDLER, retries },
@@ -213,7 +213,7 @@ Deno.test("'retries' repeats a catch-up with pauses that double, and no more oft
   }
 });
 
-Deno.test("After a power cut, hosts whose catch-up fails serve, and their retries never empty DNS", async () => {
+Deno.test("After a power cut, hosts serve even if their catch-up fails, and their retries always leave one host in DNS", async () => {
   const [fleet, leader, ...hosts] = await startLed(
     2,
     (all) => all.map((host) => host.configure({ eventHandlers: [{ ...HANDLER, retries: 10 }] })),
@@ -233,7 +233,7 @@ Deno.test("After a power cut, hosts whose catch-up fails serve, and their retrie
   equal(dns.least, 1);
 });
 
-Deno.test("A retained handler skips a late event of an older member, and runs a new one", async () => {
+Deno.test("A retained handler skips an outdated event from an older agent, but runs a new one", async () => {
   const [fleet, leader, h1] = await startLed(1, ([h1]) => h1.configure({ eventHandlers: [HANDLER, LOGGER] }));
   const deliver = (payload, lTime) =>
     h1.agent.handlers.onEvent({
@@ -261,7 +261,7 @@ Deno.test("Hosts that start together are in DNS as soon as all have answered", a
   ok(fleet.hosts.every(({ isInDns }) => isInDns));
 });
 
-Deno.test("A host that is still held is not ok", async () => {
+Deno.test("A host that has just booted is in DNS by the time a rollout reports it as ok", async () => {
   const fleet = new Fleet(1);
   const [host] = fleet.hosts;
   await host.start();

@@ -19,7 +19,7 @@ async function startRestarting(restarts, { causes = restarts, size = 3 } = {}) {
 }
 
 for (const restarts of ["agent", "host"]) {
-  Deno.test(`Each ${restarts} restarts once and in turn, and the leader goes last and retains afterwards`, async () => {
+  Deno.test(`Each ${restarts} restarts once, one at a time, and the leader goes last and then retains the version`, async () => {
     const [fleet, viewer, h1, h2, h3] = await startRestarting(restarts);
     const dns = fleet.watchDns(viewer);
     const { agent } = h1;
@@ -40,7 +40,7 @@ for (const restarts of ["agent", "host"]) {
   });
 }
 
-Deno.test("If a rollout waits for its own failing leader, it suggests another host, and that works", async () => {
+Deno.test("A rollout that is blocked by its own failing leader suggests running it from another host, where it succeeds", async () => {
   const [fleet, viewer, h1] = await startRestarting("agent", { size: 2 });
   await fleet.rollOut(viewer, "bad", { filterNodes: ["h1"] });
   const rollout = await fleet.plan(h1, "v2", { wait: "10s" });
@@ -49,7 +49,7 @@ Deno.test("If a rollout waits for its own failing leader, it suggests another ho
   deepEqual(await fleet.rollOut(viewer, "v2"), ["h1 ok", "h2 ok"]);
 });
 
-Deno.test("A restart of the agent is no reboot, and the host serves again after the time limit", async () => {
+Deno.test("If only the agent restarts when a reboot is expected, the run times out and the host returns to DNS", async () => {
   const [fleet, leader, h1] = await startRestarting("host", { causes: "agent" });
   deepEqual(await fleet.rollOut(leader, "v1", { restartTimeout: "1m" }), [
     "h1 failed the host did not restart within 1m0s",
@@ -57,14 +57,14 @@ Deno.test("A restart of the agent is no reboot, and the host serves again after 
   ok(h1.isInDns);
 });
 
-Deno.test("A handler can say that no restart is needed", async () => {
+Deno.test("A handler can exit with code 99 to say that no restart is needed", async () => {
   const [fleet, leader, h1] = await startRestarting("host");
   h1.behave = () => ({ ms: 100, outcome: "works", exitCode: 99 });
   deepEqual(await fleet.rollOut(h1, "v1", { filterNodes: ["h1"] }), ["h1 ok"]);
   deepEqual((await fleet.until(leader.agent.diagnose(false))).findings, []);
 });
 
-Deno.test("A host that never returns is expected at first, and then stops the rollout", async () => {
+Deno.test("A rebooting host's absence is treated as expected until -restart-timeout, and then stops the rollout", async () => {
   const [fleet, leader, h1, h2] = await startRestarting("host");
   h1.behave = () => ({ ms: 100, outcome: "works", atEnd: () => h1.after(500, () => h1.cutPower()) });
   const rollout = await fleet.plan(leader, "v1", { restartTimeout: "2m" });
@@ -83,7 +83,7 @@ Deno.test("A host that never returns is expected at first, and then stops the ro
   deepEqual((await fleet.until(h2.agent.diagnose(false))).findings[0].members, ["h1"]);
 });
 
-Deno.test("A crash during the handler is no success", async () => {
+Deno.test("The result is UNKNOWN if the host loses power while its handler is running", async () => {
   const [fleet, leader, h1] = await startRestarting("agent");
   h1.behave = () => ({ ms: 5_000, outcome: "works" });
   const rollout = await fleet.plan(leader, "v1");
@@ -94,7 +94,7 @@ Deno.test("A crash during the handler is no success", async () => {
   deepEqual(await fleet.finish(rollout), ["h1 unknown its agent restarted before its handler finished"]);
 });
 
-Deno.test("A host does not restart if it would not return, or could not remember the run", async () => {
+Deno.test("A host does not restart if its agent would fail to start, or if it cannot save the run's record", async () => {
   const [fleet, leader, h1, h2] = await startRestarting("host");
   const dns = fleet.watchDns(leader);
   const fault = { kind: "configuration", text: "a.json is not valid" };
@@ -143,14 +143,14 @@ Deno.test("A catch-up that fails after its reboot is not repeated", async () => 
   deepEqual([h1.payloads, h1.agent.deployments.report().deployed[0].state], [["v1"], "failed"]);
 });
 
-Deno.test("A handler that the orderly end of its agent cuts off is no success", async () => {
+Deno.test("The result is UNKNOWN if the agent shuts down cleanly while its handler is running", async () => {
   const [fleet, leader, h1] = await startRestarting("agent");
   h1.behave = () => ({ ms: 5_000, outcome: "fails" });
   h1.after(3_000, () => h1.restart("agent", 100, leader));
   match(`${await fleet.rollOut(leader, "v1")}`, /^h1 unknown/);
 });
 
-Deno.test("A leader that returns too late retains nothing", async () => {
+Deno.test("A leader that returns after -restart-timeout does not retain the version", async () => {
   const [fleet, , h1, ...others] = await startRestarting("host");
   for (const host of others) host.behave = () => ({ ms: 100, outcome: "works", exitCode: 99 });
   const { agent } = h1;
@@ -162,14 +162,14 @@ Deno.test("A leader that returns too late retains nothing", async () => {
   match(JSON.stringify(resumed.view().end), /Not retained.*did not come back within 30s/);
 });
 
-Deno.test("A rollout that waits does not forget the host that reboots meanwhile", async () => {
+Deno.test("A queued rollout includes a host that rebooted while it was waiting", async () => {
   const [fleet, leader] = await startRestarting("host");
   (await fleet.plan(leader, "v1", { filterNodes: ["h1"], minHealthy: "0" })).start();
   await fleet.pass(500);
   deepEqual(await fleet.rollOut(leader, "v2"), ["h1 ok", "h2 ok", "h3 ok"]);
 });
 
-Deno.test("The next rollout waits for a reboot even if the command of the first has ended", async () => {
+Deno.test("The next rollout waits for a rebooting host even if the first rollout's command has exited", async () => {
   const [fleet, leader, h1] = await startRestarting("host");
   const dns = fleet.watchDns(leader);
   const first = await fleet.plan(leader, "v1");

@@ -14,7 +14,7 @@ const valuesOf = ({ agent }: FleetHost) =>
 const send = ({ agent }: FleetHost, name: string, payload = "") =>
   agent.deployments.retained.send(name, bytesOf(payload));
 
-Deno.test("A retained event is a plain event for running hosts, and a new host is in DNS only after it has caught up", async () => {
+Deno.test("Running hosts treat a retained event as a plain event, and a new host enters DNS only after it catches up", async () => {
   const [fleet, a, b, c] = await startFleet(2);
   for (const payload of ["v1", "v2", "v2"]) await fleet.retain(a, payload).then(() => fleet.pass(10_000));
   await fleet.retain(a, "now", "reboot");
@@ -27,7 +27,7 @@ Deno.test("A retained event is a plain event for running hosts, and a new host i
   ok(c.clock.nowMs() >= c.runs[0]!.atMs + c.runs[0]!.ms);
 });
 
-Deno.test("No restart, reboot, reload or edit runs a value again, and it survives a restart of all", async () => {
+Deno.test("A retained value survives a restart of all hosts, and does not run again after a reboot, reload or handler edit", async () => {
   const [fleet, a, b, c] = await startFleet();
   await fleet.finish(await fleet.plan(a, "v1", { retain: true }));
   await fleet.pass(1_000);
@@ -41,7 +41,7 @@ Deno.test("No restart, reboot, reload or edit runs a value again, and it survive
   for (const host of fleet.hosts) deepEqual([host.payloads, valuesOf(host)], [["v1"], ["deploy=v1"]]);
 });
 
-Deno.test("A host that has missed two values runs only the last, and none goes back after a stopped rollout", async () => {
+Deno.test("A host that missed two retained values runs only the last, and no host reverts to it after a stopped rollout", async () => {
   const [fleet, a, b, c] = await startFleet();
   c.agent.shutdown();
   await fleet.retain(a, "v1").then(() => fleet.pass(5_000));
@@ -59,7 +59,7 @@ Deno.test("A host that has missed two values runs only the last, and none goes b
   deepEqual([a.payloads, c.payloads, valuesOf(c)], [["v1", "v2", "v3"], ["v2"], ["deploy=v2"]]);
 });
 
-Deno.test("A host catches up when it gets the handler or its tag, and the doctor names a failure until a new run", async () => {
+Deno.test("A host catches up when it gains its handler's tag, and the doctor reports a failed catch-up until a run succeeds", async () => {
   const [fleet, a, b] = await startFleet(1);
   b.config = { ...b.config, eventHandlers: [{ ...HANDLER, tags: { role: "web" } }] };
   b.behave = () => ({ ms: 10, outcome: "fails" });
@@ -81,7 +81,7 @@ Deno.test("A host catches up when it gets the handler or its tag, and the doctor
   deepEqual(findings(), []);
 });
 
-Deno.test("A deleted value does not come back with a host, and a wrong clock does not prevent the deletion", async () => {
+Deno.test("A returning host does not bring back a deleted value, even if it set the value with a wrong clock", async () => {
   const [fleet, a, b, c] = await startFleet();
   c.skewMs = 3e11;
   await fleet.retain(c, "hello", "motd").then(() => fleet.pass(1_000));
@@ -96,7 +96,7 @@ Deno.test("A deleted value does not come back with a host, and a wrong clock doe
   deepEqual(valuesOf(c), ["motd=again"]);
 });
 
-Deno.test("Names and payloads have limits, and of two full tables the newest values stay", async () => {
+Deno.test("Retained values are limited in size and number, and the newest are kept when two full clusters merge", async () => {
   const fleet = new Fleet(2);
   const [a, b] = fleet.hosts as [FleetHost, FleetHost];
   for (const host of fleet.hosts) {
@@ -120,7 +120,7 @@ Deno.test("Names and payloads have limits, and of two full tables the newest val
   }
 });
 
-Deno.test("A damaged file loses only its damaged values, and the key 'retained' needs a snapshot", async () => {
+Deno.test("Only the damaged values in SNAPSHOT.retained are lost, and the `retained` key requires a snapshot", async () => {
   const [fleet, a, b] = await startFleet(1);
   for (const name of ["one", "two", "three"]) await fleet.retain(a, "x", name);
   a.agent.shutdown();
@@ -133,7 +133,7 @@ Deno.test("A damaged file loses only its damaged values, and the key 'retained' 
   await rejects(b.start(), /'retained' needs 'snapshot_path'/);
 });
 
-Deno.test("Malformed requests and entries of another member change nothing", async () => {
+Deno.test("Malformed requests and retained values from another member change nothing", async () => {
   const [fleet, a, b] = await startFleet(2);
   const { serf } = a.agent;
   const place = { stamp: 5, log: 1, number: 0 };
@@ -160,7 +160,7 @@ Deno.test("Malformed requests and entries of another member change nothing", asy
   deepEqual([valuesOf(b), b.runs, b.log.filter((line) => /\[ERR/.test(line))], [[], [], []]);
 });
 
-Deno.test("Hosts that start together do not take each other's tables for that of the cluster", async () => {
+Deno.test("Hosts that start together enter DNS only after they catch up with the cluster's latest retained value", async () => {
   for (const seed of seeds(1, 5)) {
     const fleet = await new Fleet(8, seed).start(6);
     const [a] = fleet.hosts as [FleetHost];
@@ -178,7 +178,7 @@ Deno.test("Hosts that start together do not take each other's tables for that of
   }
 });
 
-Deno.test("A host that boots is not in DNS while it runs a value that the log has brought", async () => {
+Deno.test("A booting host stays out of DNS while it deploys a retained value that arrived as a missed event", async () => {
   const [fleet, a, , c] = await startFleet();
   await fleet.until(c.agent.leave()).then(() => c.agent.shutdown());
   await fleet.retain(a, "v1").then(() => fleet.pass(5_000));
@@ -191,7 +191,7 @@ Deno.test("A host that boots is not in DNS while it runs a value that the log ha
   ok(c.runs.length === 1 && c.clock.nowMs() >= c.runs[0]!.atMs + 3_000);
 });
 
-Deno.test("A value runs once beside other events, a handler with 'once', and a reload during its drain", async () => {
+Deno.test("A retained value runs exactly once despite other events, a `once` handler, or a reload during the drain", async () => {
   const [fleet, a, b, c] = await startFleet(2);
   const once = { command: "migrate", events: ["user:deploy"], once: true };
   c.config = { ...c.config, eventHandlers: [once, { ...HANDLER, tags: { role: "web" } }] };
@@ -208,7 +208,7 @@ Deno.test("A value runs once beside other events, a handler with 'once', and a r
   deepEqual([b.payloads, c.payloads], [["x", "v1"], ["v1"]]);
 });
 
-Deno.test("A host says that a value does not run because of a wrong clock, and its own values beat that clock", async () => {
+Deno.test("A host logs a retained value that it skips because of a wrong clock, but still runs a value that it sends itself", async () => {
   const [fleet, a, b, c] = await startFleet(2);
   a.skewMs = 3_600_000;
   await fleet.finish(await fleet.plan(a, "v1", { filterNodes: ["h1"] }));
@@ -221,7 +221,7 @@ Deno.test("A host says that a value does not run because of a wrong clock, and i
   deepEqual(b.payloads, ["v1", "v3"]);
 });
 
-Deno.test("A handler that a reload has added does not catch up without a snapshot", async () => {
+Deno.test("A retained handler added by a reload does not catch up if the agent has no snapshot", async () => {
   const [fleet, a, b] = await startFleet(1);
   b.config = {};
   await b.start(a).then(() => fleet.retain(a, "v1")).then(() => fleet.pass(10_000));

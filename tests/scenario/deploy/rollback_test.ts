@@ -4,7 +4,7 @@ import { bytesOf, startLed } from "./fleet.ts";
 
 const QUICK = { observe: "0s", batch: "100%", retain: true };
 
-Deno.test("After a rollout whose first host was never reached, a rollback leaves the good version", async () => {
+Deno.test("A rollback is refused if the last rollout never reached its first host", async () => {
   const [fleet, leader, h1, h2] = await startLed(2);
   for (const version of ["v0", "v1"]) await fleet.rollOut(leader, version, QUICK);
   const rollout = await fleet.plan(leader, "v2");
@@ -25,7 +25,7 @@ Deno.test("A rollback without a target is refused", async () => {
   );
 });
 
-Deno.test("A rollback does not take back the repair to which it has yielded", async () => {
+Deno.test("A rollback that yields to another rollout does not undo that rollout", async () => {
   const [fleet, leader, h1, h2] = await startLed(2);
   await fleet.rollOut(leader, "v1", { ...QUICK, retain: false });
   await fleet.rollOut(leader, "v2", { ...QUICK, retain: false, filterNodes: ["h1"] });
@@ -40,7 +40,7 @@ Deno.test("A rollback does not take back the repair to which it has yielded", as
   deepEqual([h1.payloads, h2.payloads], [["v1", "v2", "v1"], ["v1", "v3"]]);
 });
 
-Deno.test("A second rollback takes back what the first one has stopped, although that never had its turn", async () => {
+Deno.test("A second rollback undoes the rollouts that the first one stopped, even if the first never started deploying", async () => {
   const [fleet, leader, h1] = await startLed(2);
   await fleet.rollOut(leader, "v1", { ...QUICK, retain: false });
   (await fleet.plan(leader, "bad", { observe: "5m" })).start();
@@ -53,7 +53,7 @@ Deno.test("A second rollback takes back what the first one has stopped, although
   deepEqual(h1.payloads, ["v1", "bad", "v1"]);
 });
 
-Deno.test("A rollout that waits does not replace the version of a later event", async () => {
+Deno.test("A queued rollout does not overwrite the version deployed by a later event", async () => {
   const [fleet, leader, h1] = await startLed(1);
   (await fleet.plan(leader, "v1", { observe: "30s" })).start();
   await fleet.pass(10_000);

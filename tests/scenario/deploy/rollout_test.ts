@@ -53,7 +53,7 @@ Deno.test("A rollout drains each host, runs its handler as usual, and raises no 
   deepEqual(told, ["h0 rolled out `deploy`. Done: 3 ok. Payload `v1`."]);
 });
 
-Deno.test("A failure stops a rollout, also with exit code 0, and hosts that fail already go first", async () => {
+Deno.test("A failing check stops a rollout even if the handler succeeded, and hosts that are already failing go first", async () => {
   const [fleet, leader, h1, h2, h3] = await startFleet();
   h2.behave = (payload) => ({ ms: 500, outcome: payload === "v1" ? "breaks" : "fails" });
   const first = await fleet.plan(leader, "v1", { retain: true });
@@ -72,7 +72,7 @@ Deno.test("A failure stops a rollout, also with exit code 0, and hosts that fail
   deepEqual([h1.payloads, h2.isInDns], [["v1", "v2"], true]);
 });
 
-Deno.test("The plan names a service whose healthy hosts can all be drained together", async () => {
+Deno.test("The plan lists a service as interrupted if all its healthy hosts could be drained at once", async () => {
   const fleet = new Fleet(3);
   const [h0, h1, h2] = fleet.hosts;
   h2!.config = { ...h2!.config, eventHandlers: [{ command: "deploy", events: ["user:deploy"] }] };
@@ -89,7 +89,7 @@ Deno.test("The plan names a service whose healthy hosts can all be drained toget
   deepEqual(await interrupted(), ["web"]);
 });
 
-Deno.test("The progress says why a host waits, and a long deployment is not a slow handler", async () => {
+Deno.test("The progress line says why a host is waiting, and the doctor does not report a long deployment as a slow handler", async () => {
   const [fleet, leader, h1] = await startFleet();
   h1.behave = () => ({ ms: 20_000, outcome: "breaks" });
   const rollout = await fleet.plan(leader, "v1");
@@ -103,7 +103,7 @@ Deno.test("The progress says why a host waits, and a long deployment is not a sl
   ok(!codes.includes("handler-slow"), `${codes}`);
 });
 
-Deno.test("Only the named services are drained and checked, and the drain of an operator stays", async () => {
+Deno.test("A run drains and checks only the handler's services, and does not end an operator's drain", async () => {
   const standby = { tags: { primary: "" }, command: "check", may_fail: true };
   const other = { tags: { cache: "" }, command: "true" };
   const [fleet, leader, h1, h2, h3] = await startFleet(([, h1, h2, h3]) => {
@@ -125,7 +125,7 @@ Deno.test("Only the named services are drained and checked, and the drain of an 
   deepEqual([h1.isInDns, h2.agent.reporter.report().drains?.length, h3.runs], [true, 1, []]);
 });
 
-Deno.test("A host that restarts or fails during a run of an hour is unknown soon, and keeps its place", async () => {
+Deno.test("A host that restarts or fails during a long run soon becomes UNKNOWN, and keeps its place in the batch", async () => {
   const [fleet, leader, h1, h2, h3] = await startFleet();
   for (const host of [h1, h2]) host.behave = () => ({ ms: 3_600_000, outcome: "works" });
   const rollout = await fleet.plan(leader, "v1", { batch: "2", maxFailures: "100%" });
@@ -144,7 +144,7 @@ Deno.test("A host that restarts or fails during a run of an hour is unknown soon
   deepEqual([h2.payloads, h3.runs, h2.agent.serf.localMember().copies![0]!.state], [["v1"], [], "failing"]);
 });
 
-Deno.test("A stopped rollout finishes the running host, and retains nothing", async () => {
+Deno.test("A stopped rollout lets the runs in progress finish, and retains nothing", async () => {
   const [fleet, leader, , , h3] = await startFleet();
   const rollout = await fleet.plan(leader, "v1", { batch: "3", retain: true });
   rollout.start();
@@ -157,7 +157,7 @@ Deno.test("A stopped rollout finishes the running host, and retains nothing", as
   ]);
 });
 
-Deno.test("A newer event ends the observation of a host, and the rollout", async () => {
+Deno.test("A rollout stops if a newer event reaches a host that it is observing", async () => {
   const [fleet, leader, h1, h2] = await startFleet();
   const rollout = await fleet.plan(leader, "v1");
   rollout.start();
@@ -180,7 +180,7 @@ Deno.test("A host refuses a rollout that is older than an event that it has run"
   deepEqual([h1.payloads, h2.payloads], [["v1"], ["v2"]]);
 });
 
-Deno.test("The plan selects like a query, and names the members that cannot take part", async () => {
+Deno.test("The plan selects members as a query does, and lists those that are down, silent or too old", async () => {
   const [fleet, leader, h1, h2, h3] = await startFleet(([, h1, , h3]) => {
     h1.config = { ...h1.config, tags: new Map([["zone", "east-1"]]) };
     h3.config = { ...h3.config, protocol: 2 };
@@ -203,7 +203,7 @@ Deno.test("The plan selects like a query, and names the members that cannot take
   equal(h3.runs.length + plan.targets.length, 0);
 });
 
-Deno.test("A check counts unless all its tags are drained, and 'serf drain -off' names the drain of a rollout", async () => {
+Deno.test("A failing check still fails a run if only some of its tags are drained, and 'serf drain -off' mentions a rollout's drain", async () => {
   const [fleet, leader, h1] = await startFleet(([, h1]) =>
     h1.config = { ...h1.config, checks: [{ ...CHECK, tags: { web: "80", admin: "81" } }] }
   );

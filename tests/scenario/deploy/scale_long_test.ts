@@ -46,7 +46,7 @@ async function measure(size: number): Promise<{ seconds: number; bytes: number }
   return measured;
 }
 
-Deno.test("the time and the traffic of a rollout grow linearly", async () => {
+Deno.test("a rollout's duration and traffic grow at most linearly with the number of hosts", async () => {
   const size = Number(Deno.env.get("DEPLOY_MEMBERS") ?? 300);
   const small = await measure(size / 10);
   const large = await measure(size);

@@ -69,22 +69,22 @@ async function returnsOf(handlers, behaviour) {
   return { seconds, ...rollout.progress(0).results[0] };
 }
 
-Deno.test("a service returns after its handler's notice and two passes, while a slow one still stops", async () => {
+Deno.test("a service returns to DNS after its handler prints 'serf: restarted', while a slower service is still stopping", async () => {
   const { seconds, status, output } = await returnsOf([BOTH], { print: NOTICE });
   // The worker's 30 s do not count against the 10 s of -check-timeout.
   deepEqual([seconds, status, output], [[1, 1], "ok", ["installed", "installed"]]);
 });
 
-Deno.test("a service returns when its own handler has succeeded, but not when that has failed", async () => {
+Deno.test("a service returns to DNS early if its own handler succeeded, but not if it failed", async () => {
   deepEqual((await returnsOf(SEPARATE)).seconds, [1, 1]);
   deepEqual((await returnsOf(SEPARATE, { failure: "exit status 1" })).seconds, [27, 0]);
 });
 
-Deno.test("a service does not wait for the check of another one", async () => {
+Deno.test("a service returns to DNS without waiting for another service's check", async () => {
   deepEqual((await returnsOf([BOTH], { stopMs: 3_000, startMs: 5_000 })).seconds, [1, 6]);
 });
 
-Deno.test("a service stays out while a handler may still interrupt it", async () => {
+Deno.test("a service stays out of DNS while a handler may still interrupt it", async () => {
   deepEqual((await returnsOf([BOTH])).seconds, [28, 1]);
   deepEqual((await returnsOf([BOTH], { print: (service) => [`not serf: restarted ${service}\n`] })).seconds, [
     28,
@@ -97,7 +97,7 @@ Deno.test("a service stays out while a handler may still interrupt it", async ()
   deepEqual(seconds, [28, 1]);
 });
 
-Deno.test("a new host keeps all its services out until it has caught up", async () => {
+Deno.test("a new host keeps all its services out of DNS until it has caught up", async () => {
   const [fleet, leader, , h2] = await startLed(2, ([, host]) => equip(host, [BOTH], { print: NOTICE }), 1);
   await fleet.rollOut(leader, "v1", { ...FAST, retain: true });
   await h2.start(leader);

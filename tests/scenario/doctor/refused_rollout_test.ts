@@ -3,7 +3,7 @@ import { deepEqual } from "../../support/assert.ts";
 import { defineCommand } from "../deploy/commands.ts";
 import { HANDLER, startLed } from "../deploy/fleet.ts";
 
-Deno.test("doctor: a version that `prepare` has refused is a note, also after a restart of the agent", async () => {
+Deno.test("doctor: a version refused by `prepare` is reported as a note, even after the agent restarts", async () => {
   const [fleet, leader, h1] = await startLed(1, ([host]) => {
     host.configure({ eventHandlers: [{ ...HANDLER, prepare: "build" }] });
     defineCommand(host, "build", (payload) => payload === "bad" ? { code: 1 } : {});

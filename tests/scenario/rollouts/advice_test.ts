@@ -10,19 +10,23 @@ async function lastEnd(world, lb) {
   return JSON.parse((await world.run(lb, "deployed -format=json")).output).rollouts[0].end;
 }
 
-scenario("A failed first deployment advises a corrected version", webHosts(2), async (world, lb) => {
-  world.release("v1", CRASHES);
-  const failed = await world.run(lb, "rollout -retain deploy v1");
-  match(failed.output, GO_ON);
-  deepEqual([failed.advice, (await lastEnd(world, lb)).isFirst], [undefined, true]);
-  equal((await world.run(lb, "rollback deploy")).exitCode, 1);
-  equal((await world.run(lb, "rollout -retain deploy v2")).exitCode, 0);
-  equal(lb.resolve("web").length, 2);
-});
+scenario(
+  "A failed first deployment suggests rolling out a corrected version",
+  webHosts(2),
+  async (world, lb) => {
+    world.release("v1", CRASHES);
+    const failed = await world.run(lb, "rollout -retain deploy v1");
+    match(failed.output, GO_ON);
+    deepEqual([failed.advice, (await lastEnd(world, lb)).isFirst], [undefined, true]);
+    equal((await world.run(lb, "rollback deploy")).exitCode, 1);
+    equal((await world.run(lb, "rollout -retain deploy v2")).exitCode, 0);
+    equal(lb.resolve("web").length, 2);
+  },
+);
 
 for (const [what, earlier] of [["first", 0], ["second", 1]]) {
   scenario(
-    `A ${what} reboot that fails advises a repair`,
+    `If the ${what} rolling reboot fails, the output suggests repairing the host`,
     webHosts(2, { handlers: [DEPLOY, REBOOT] }),
     async (world, lb, w1) => {
       await retain(world, "v1");
@@ -38,14 +42,18 @@ for (const [what, earlier] of [["first", 0], ["second", 1]]) {
   );
 }
 
-scenario("A version that has never worked is no way back", webHosts(2), async (world, lb) => {
-  for (const version of ["v1", "v2"]) world.release(version, { handler: "fails" });
-  await world.run(lb, "rollout deploy v1");
-  match((await world.run(lb, "rollout deploy v2")).output, GO_ON);
-});
+scenario(
+  "A failed rollout suggests a corrected version if the previous version never worked either",
+  webHosts(2),
+  async (world, lb) => {
+    for (const version of ["v1", "v2"]) world.release(version, { handler: "fails" });
+    await world.run(lb, "rollout deploy v1");
+    match((await world.run(lb, "rollout deploy v2")).output, GO_ON);
+  },
+);
 
 scenario(
-  "If the hosts had different versions, the advice says where each goes",
+  "If the hosts had different versions, a failed rollout says which version each would roll back to",
   webHosts(2),
   async (world, lb, ...hosts) => {
     await retain(world, "v1");

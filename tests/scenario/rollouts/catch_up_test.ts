@@ -34,7 +34,7 @@ scenario(
 );
 
 scenario(
-  "A repair that waits for a hanging catch-up goes on after -kill",
+  "A rollout that is waiting for a hanging catch-up continues after -stop -kill",
   withNewHost({ retries: 10 }),
   async (world, lb, w1, _w2, w3) => {
     await startHanging(world, w3);
@@ -69,7 +69,7 @@ for (
   ]
 ) {
   scenario(
-    `A new host whose service needs 70 s serves after one run, ${what}`,
+    `A new host enters DNS after one run even if its service takes 70 s to start, ${what}`,
     withNewHost(keys),
     async (world, lb, _w1, _w2, w3) => {
       world.release("v1", { startMs: 70_000 });
@@ -85,7 +85,7 @@ for (const retained of [true, false]) {
   const first = { ...DEPLOY, retained };
   const hosts = webHosts(2, { tags: ROLE, handlers: [first] });
   scenario(
-    `A host is current only if all its handlers are, with retained=${retained} for the first`,
+    `-skip-current skips a host only if all its handlers are on the version (first handler: retained=${retained})`,
     hosts,
     async (world, lb, w1) => {
       await retain(world, "v1");
@@ -110,7 +110,7 @@ for (
   ]
 ) {
   scenario(
-    `A new handler begins ${version} before an event of v3 that ${ofEvent.handler}, and ${version} shows as ${state}`,
+    `If a new handler starts ${version} ahead of a queued v3 event whose handler ${ofEvent.handler}, ${version} is shown as ${state}`,
     webHosts(1),
     async (world, lb, w1) => {
       await retain(world, "v1");
@@ -138,13 +138,17 @@ for (
 }
 
 for (const [what, pauseMs, isRetained] of [["one by one", 150_000, true], ["together", 10_000, false]]) {
-  scenario(`Four of seven members have died ${what}`, webHosts(6), async (world, lb, ...hosts) => {
-    for (const host of hosts.slice(2)) {
-      host.terminate();
-      await world.pass(pauseMs);
-    }
-    await world.pass(20_000);
-    const rollout = await world.run(lb, "rollout -observe=0s -retain deploy v2");
-    deepEqual([rollout.isRetained, rollout.exitCode], [isRetained, isRetained ? 2 : 1]);
-  });
+  scenario(
+    `Four failed members out of seven prevent -retain only if they failed together (here: ${what})`,
+    webHosts(6),
+    async (world, lb, ...hosts) => {
+      for (const host of hosts.slice(2)) {
+        host.terminate();
+        await world.pass(pauseMs);
+      }
+      await world.pass(20_000);
+      const rollout = await world.run(lb, "rollout -observe=0s -retain deploy v2");
+      deepEqual([rollout.isRetained, rollout.exitCode], [isRetained, isRetained ? 2 : 1]);
+    },
+  );
 }

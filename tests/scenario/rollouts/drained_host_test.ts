@@ -46,7 +46,7 @@ releaseScenario(
 
 for (const startMs of [100, 20_000]) {
   releaseScenario(
-    `A drained service that starts after ${startMs} ms and crashes fails at once`,
+    `A run fails at once if its drained service starts after ${startMs} ms and then crashes`,
     webHosts(1),
     async (fleet, w1) => {
       await drainAndRollOut(fleet, w1, { startMs, crashMs: 6_000 });
@@ -83,7 +83,9 @@ releaseScenario(
 
 for (const restarts of [false, true]) {
   releaseScenario(
-    `A version that never passed is no rollback target${restarts ? ", even after a restart" : ""}`,
+    `A version that never passed its checks is not a rollback target${
+      restarts ? ", even after a restart" : ""
+    }`,
     webHosts(1),
     async (fleet, w1) => {
       await drainAndRollOut(fleet, w1, { startMs: 600_000 });

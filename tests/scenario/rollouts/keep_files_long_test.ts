@@ -27,7 +27,7 @@ function assertFiles(hosts, expected: Record<string, string>): void {
 
 // The judge of `releaseScenario` tells versions apart by their payloads, so it cannot follow a rollback between two sets.
 Deno.test(
-  "-keep-files changes the code or the secret alone, and a rollback restores the old secret",
+  "-keep-files lets a rollout change only the code or only the secret, and a rollback restores the old secret",
   async () => {
     const world = new World([{ name: "lb", copies: [], handlers: [] }, ...withFiles(withLateHosts(2, 1))]);
     const [lb, w1, w2, w3] = world.hosts;
@@ -60,7 +60,7 @@ Deno.test(
 );
 
 releaseScenario(
-  "-keep-files gives staging no secret of production",
+  "-keep-files does not give a production secret to a staging host",
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", env: "production" }));
@@ -87,7 +87,7 @@ releaseScenario(
 
 for (const retain of [["-retain"], []]) {
   releaseScenario(
-    `A job that waits with -keep-files gets the new secret, ${
+    `A queued rollout with -keep-files gets the new secret, ${
       retain.length > 0 ? "with" : "without"
     } -retain`,
     withFiles(webHosts(2)),
@@ -113,7 +113,7 @@ for (const retain of [["-retain"], []]) {
 }
 
 releaseScenario(
-  "A new secret that waits does not put the old payload on new code",
+  "A queued rollout of a new secret is refused if the version changed while it was waiting",
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", env: "key1" }));
@@ -130,7 +130,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A payload that was retained before its first files gets no code of a later one",
+  "-keep-files does not give a later version's code to a payload that was first retained without files",
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await retainWithoutFiles(fleet, "v2");
@@ -170,7 +170,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "Sending the retained files to a host that has missed them hides no canary from a rollback",
+  "A rollback still undoes a canary after the retained files are resent to a host that missed them",
   webHosts(2, { handlers: [{ ...DEPLOY, files: true, retained: false }] }),
   async (fleet, _w1, w2) => {
     const files = send(fleet, { app: "code2" });
@@ -186,7 +186,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "The first files of a retained payload stay a release while their rollout waits",
+  "The first rollout to supply files for a retained payload counts as a release, even if it was queued",
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1" }));

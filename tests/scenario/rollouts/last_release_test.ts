@@ -9,16 +9,20 @@ function repeated(version: string): string[] {
   return Array(22).fill(version);
 }
 
-releaseScenario("A bad version that was released twice is taken back twice", webHosts(2), async (fleet) => {
-  await fleet.retain("v1", "bad");
-  await fleet.rollBack();
-  await fleet.retain("v2", "bad");
-  await fleet.rollBack();
-  await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
-});
+releaseScenario(
+  "A bad version that is released twice can be rolled back both times",
+  webHosts(2),
+  async (fleet) => {
+    await fleet.retain("v1", "bad");
+    await fleet.rollBack();
+    await fleet.retain("v2", "bad");
+    await fleet.rollBack();
+    await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+  },
+);
 
 releaseScenario(
-  "A single host returns to its present version each time that the same version fails",
+  "A single host rolls back to its latest good version each time the same bad version fails",
   webHosts(1),
   async (fleet, w1) => {
     await fleet.rollOut("v1");
@@ -32,7 +36,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A version that had a canary before a hotfix is the last release when it goes to all hosts",
+  "After a canary, a hotfix and a full rollout of the canary's version, a rollback restores and retains the hotfix",
   webHosts(2),
   async (fleet) => {
     await fleet.retain("v1");
@@ -56,7 +60,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "-auto-rollback takes back a failed release of the retained version",
+  "-auto-rollback undoes a failed release of the retained version",
   webHosts(2),
   async (fleet, w1, w2) => {
     await fleet.retain("v1");
@@ -74,7 +78,7 @@ releaseScenario("-auto-rollback leaves the retained version in place", webHosts(
 });
 
 releaseScenario(
-  "-auto-rollback takes back the canary together with the rest",
+  "-auto-rollback rolls back the canary together with the other hosts",
   webHosts(3),
   async (fleet, _w1, _w2, w3) => {
     await fleet.retain("v1");
@@ -85,7 +89,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A repeated job that meets a sick host is a repair, and takes nothing back",
+  "Rerunning a CI job while one host is failing is a repair, so nothing is rolled back",
   webHosts(3),
   async (fleet, _w1, _w2, w3) => {
     await fleet.rollOut("v1", ...CI_FLAGS);
@@ -97,7 +101,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A repair takes nothing back if no version is retained either",
+  "A failed repair is not rolled back, even if no version is retained",
   webHosts(3),
   async (fleet, _w1, _w2, w3) => {
     await fleet.rollOut("v1");
@@ -109,7 +113,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A job for a host whose catch-up has failed is a repair",
+  "A CI job that retries a host's failed catch-up is a repair, so nothing is rolled back",
   webHosts(3),
   async (fleet, _w1, _w2, w3) => {
     await fleet.retain("v1");
@@ -123,7 +127,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback looks past the repair of one host, and takes back the release before it",
+  "A rollback ignores the repair of one host, and undoes the release before it",
   webHosts(3),
   async (fleet, _w1, w2) => {
     await fleet.retain("v1");
@@ -135,7 +139,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "Repeats of the first version after a rollback are no release",
+  "Redeploying the first version after a rollback does not count as a release",
   webHosts(2),
   async (fleet) => {
     await fleet.retain("v1", "v2");
@@ -147,7 +151,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "Repeats of the good version after a rollback do not let the next one go further back",
+  "Redeploying the good version after a rollback does not make the next rollback go further back",
   webHosts(2),
   async (fleet) => {
     await fleet.retain("v0", "v1", "v2");
@@ -159,7 +163,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "Repeats of a version do not push the way back out of the records",
+  "Redeploying a version many times does not push the rollback target out of the records",
   webHosts(2),
   async (fleet) => {
     await fleet.retain("v1", ...repeated("v2"));
@@ -169,7 +173,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollout of the retained version is no release for a host that has missed the rollback",
+  "Redeploying the retained version is not a release, even if a host missed the rollback to it",
   webHosts(2),
   async (fleet, _w1, w2) => {
     await fleet.retain("v1", "v2");
@@ -183,7 +187,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback of a release whose files still travel changes no host, and neither does a second one",
+  "Rolling back a release that is still sending its files changes no host, even if you do it twice",
   webHosts(2, WITH_FILES),
   async (fleet) => {
     for (const version of ["v1", "v2"]) await fleet.rollOut(version, "-retain", fleet.file(version));
@@ -195,7 +199,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback takes back both the rollout that runs and the one that waits for it",
+  "A rollback undoes both the running rollout and the one queued behind it",
   webHosts(2),
   async (fleet) => {
     await fleet.retain("v1");
@@ -207,7 +211,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback on one host leaves an open rollout of the same version on others alone",
+  "A rollback on one host does not stop a rollout of the same version on other hosts",
   // With a common service, the rollback would wait for its turn.
   webHosts(3).with(2, { name: "w3", copies: [WORKER], handlers: [DEPLOY] }),
   async (fleet) => {
@@ -222,7 +226,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A catch-up belongs to the release of its version, also if the host was down for that",
+  "A host that was down during a release and caught up later can roll that release back",
   webHosts(2),
   async (fleet, _w1, w2) => {
     await fleet.retain("v0", "v1");
@@ -235,7 +239,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A retained event is a release, and a second rollback does not go behind it",
+  "A retained event can be rolled back, and a second rollback goes no further",
   withLateHosts(2, 1),
   async (fleet, _w1, _w2, w3) => {
     for (const version of ["v1", "v2"]) {

@@ -5,7 +5,7 @@ import { untilPrinted, webHosts, whoRan } from "./fleets.ts";
 import { releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";
 
 releaseScenario(
-  "A rollback of one host does not take back a later event from a member with a slow clock",
+  "A rollback of one host does not undo a later event from a member with a slow clock",
   webHosts(2),
   async (fleet, w1) => {
     await fleet.retain("v1", "v2");
@@ -49,7 +49,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A new host enters DNS even if its agent ends during the checks of its catch-up",
+  "A new host enters DNS even if its agent restarts while its catch-up is waiting for the checks",
   withLateHosts(1, 1),
   async (fleet, _w1, w2) => {
     await fleet.retain("v1");
@@ -64,7 +64,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A failure that comes while the leader waits for its own restart still counts afterwards",
+  "A host that fails during the leader's own run still counts as failed after the leader restarts",
   webHosts(2, { handlers: [{ ...DEPLOY, restarts: "agent" }] }),
   async (fleet, w1, w2) => {
     fleet.world.release("v1", { runMs: 20_000 });

@@ -71,7 +71,7 @@ for (
     `keep 5; v1 R app=1 env=e1; ${ROTATION}; v2 R K app=2; v2 K env=e3 @a; v2 K env=e3 @c; join b; rb v1`,
   ]
 ) {
-  Deno.test(`A host that joins after a zone-by-zone rotation rolls back: ${sequence}`, async () => {
+  Deno.test(`A host that joins after a zone-by-zone secret rotation can roll back: ${sequence}`, async () => {
     const steps = parseSequence(sequence);
     const player = await new Player(["a", "c"], steps).start();
     for (const step of steps) await player.play(step);

@@ -11,7 +11,10 @@ for (
     "another service": { ...CRON, copies: [WORKER] },
   })
 ) {
-  scenario(`A host with ${what} is no canary for web`, [first, ...webHosts(3)], async (world, lb) => {
+  scenario(`Success on a host with ${what} does not prove a version for the web service`, [
+    first,
+    ...webHosts(3),
+  ], async (world, lb) => {
     world.release("v2", { ...CRASHES, crashing: ["web"] });
     const { exitCode } = await world.run(lb, "rollout -retain deploy v2");
     await world.pass(15_000);
@@ -19,29 +22,37 @@ for (
   });
 }
 
-scenario("A host that an operator has drained is no canary", webHosts(4), async (world, lb, w1) => {
-  world.release("v2", CRASHES);
-  w1.drained.get("web").set(true, world.nowMs);
-  await world.run(w1, "drain web");
-  await world.pass(3_000);
-  const { exitCode } = await world.run(lb, "rollout deploy v2");
-  deepEqual([exitCode, whoRan(world, "v2").filter((name) => name !== "w1").length], [1, 1]);
-});
+scenario(
+  "Success on a host that an operator has drained does not prove a version",
+  webHosts(4),
+  async (world, lb, w1) => {
+    world.release("v2", CRASHES);
+    w1.drained.get("web").set(true, world.nowMs);
+    await world.run(w1, "drain web");
+    await world.pass(3_000);
+    const { exitCode } = await world.run(lb, "rollout deploy v2");
+    deepEqual([exitCode, whoRan(world, "v2").filter((name) => name !== "w1").length], [1, 1]);
+  },
+);
 
 for (const flags of ["-batch=1", "-batch=2 -min-healthy=2"]) {
   const hosts = webHosts(3, { copies: [WEB, WORKER] });
-  scenario(`A failing worker does not let all web hosts go, with ${flags}`, hosts, async (world, lb) => {
-    for (const host of world.hosts) host.application.stop(["worker"]);
-    world.release("v2", { ...CRASHES, crashing: ["web"] });
-    await world.pass(10_000);
-    const dns = watchDns(world, lb);
-    const { exitCode } = await world.run(lb, `rollout ${flags} deploy v2`);
-    await world.pass(15_000);
-    deepEqual([exitCode, whoRan(world, "v2").length, dns.least], [1, 1, 2]);
-  });
+  scenario(
+    `A bad version stops at the first web host even if the workers are already failing, with ${flags}`,
+    hosts,
+    async (world, lb) => {
+      for (const host of world.hosts) host.application.stop(["worker"]);
+      world.release("v2", { ...CRASHES, crashing: ["web"] });
+      await world.pass(10_000);
+      const dns = watchDns(world, lb);
+      const { exitCode } = await world.run(lb, `rollout ${flags} deploy v2`);
+      await world.pass(15_000);
+      deepEqual([exitCode, whoRan(world, "v2").length, dns.least], [1, 1, 2]);
+    },
+  );
 }
 
-scenario("Hosts that serve nothing are repaired whatever the minimum is", webHosts(3), async (world, lb) => {
+scenario("Hosts that are not serving deploy regardless of -min-healthy", webHosts(3), async (world, lb) => {
   for (const host of world.hosts) host.application.stop();
   await world.pass(10_000);
   const { summary } = await world.run(lb, "rollout -min-healthy=2 deploy v2");
@@ -59,7 +70,7 @@ scenario(
 );
 
 scenario(
-  "A host that is drained during its observation proves nothing",
+  "A host that is drained during its observation does not prove the version",
   webHosts(3),
   async (world, lb, w1) => {
     world.release("v2", CRASHES);
@@ -88,7 +99,7 @@ scenario("A failure after the observation goes into the host's record", webHosts
 });
 
 scenario(
-  "A canary that fails while the others are at work has that in its record",
+  "A skipped canary records its failure if it fails while the other hosts are deploying",
   webHosts(4),
   async (world, lb, w1) => {
     await world.run(lb, "rollout -node=w1 deploy v2");
@@ -101,7 +112,7 @@ scenario(
 );
 
 scenario(
-  "Only the first batch and the end wait for the observation",
+  "A rollout does not pause for -observe between hosts once the version is proven",
   webHosts(4),
   async (world, lb, _w1, w2, w3) => {
     equal((await world.run(lb, "rollout -observe=1m deploy v2")).summary, "Done: 4 ok");
@@ -120,7 +131,7 @@ for (
     handlers: [{ ...DEPLOY, services: ["web"] }, ...others],
   });
   scenario(
-    `A service outside the handler's services does not count, with ${what}`,
+    `A failing service that the handler's 'services' key leaves out does not fail the run, with ${what}`,
     hosts,
     async (world, lb, w1) => {
       w1.application.stop(["worker"]);
@@ -130,17 +141,21 @@ for (
   );
 }
 
-scenario("A pause of the host postpones its verdict", webHosts(3), async (world, lb, w1) => {
-  const rollout = world.type(lb, "rollout -observe=1s deploy v2");
-  await untilPrinted(world, rollout, /w1: observing/);
-  w1.pause(3_000);
-  const resumesMs = world.nowMs + 3_000;
-  equal((await world.finish(rollout)).summary, "Done: 3 ok");
-  ok(rollout.results[0].atMs >= resumesMs);
-});
+scenario(
+  "A host that is paused during its observation gets its result only after it resumes",
+  webHosts(3),
+  async (world, lb, w1) => {
+    const rollout = world.type(lb, "rollout -observe=1s deploy v2");
+    await untilPrinted(world, rollout, /w1: observing/);
+    w1.pause(3_000);
+    const resumesMs = world.nowMs + 3_000;
+    equal((await world.finish(rollout)).summary, "Done: 3 ok");
+    ok(rollout.results[0].atMs >= resumesMs);
+  },
+);
 
 scenario(
-  "A service that returns from a drain at the end of the observation is observed anew",
+  "The observation starts over if a service's drain ends shortly before the observation would",
   webHosts(4, { copies: [WEB, WORKER] }),
   async (world, lb, w1) => {
     world.release("v2", { crashMs: 14_000, crashing: ["web"] });

@@ -6,7 +6,7 @@ import { releaseScenario, WITH_FILES } from "./releases.ts";
 const withFiles = (hosts) => hosts.map((host) => ({ ...host, ...WITH_FILES }));
 
 releaseScenario(
-  "After a rebuild of all hosts, a rollback advises the version that works",
+  "After all hosts are rebuilt, a rollback suggests a command that restores the previous version",
   webHosts(2),
   async (fleet, w1, w2) => {
     await fleet.retain("v1", "v2");
@@ -24,7 +24,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "After all members were replaced, a rollback asks for no version",
+  "After all members are rebuilt, a rollback says that no earlier version is known, and suggests a rollout",
   webHosts(1),
   async (fleet, w1) => {
     await fleet.retain("v1", "v2");
@@ -41,7 +41,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollout without a version and files blames no host, and advises no rollback",
+  "A rollout with no payload or files asks for them, and suggests neither a repair nor a rollback",
   withFiles(webHosts(1)),
   async (fleet) => {
     await fleet.rollOut("v1", fleet.file("v1"));
@@ -52,7 +52,7 @@ releaseScenario(
   },
 );
 
-releaseScenario("The history names an empty payload that was taken back", webHosts(1), async (fleet) => {
+releaseScenario("serf history describes the rollback of an empty payload", webHosts(1), async (fleet) => {
   await fleet.rollOut("v1");
   await fleet.finish(fleet.world.type(fleet.lb, "rollout -observe=0s deploy"));
   await fleet.rollBack();
@@ -63,7 +63,7 @@ releaseScenario("The history names an empty payload that was taken back", webHos
 });
 
 releaseScenario(
-  "A rollback keeps the hosts whose handlers change the tag that has selected them",
+  "A rollback still includes hosts whose handlers changed the tag that selected them",
   webHosts(3),
   async (fleet, ...hosts) => {
     for (const host of hosts) {

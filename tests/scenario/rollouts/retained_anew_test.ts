@@ -5,7 +5,7 @@ import { webHosts } from "./fleets.ts";
 import { releaseScenario, withLateHosts } from "./releases.ts";
 
 releaseScenario(
-  "A rollback on one host leaves the retained value to the others",
+  "A rollback on one host does not change the retained value",
   webHosts(3),
   async (fleet) => {
     await fleet.retain("v1", "v2");
@@ -14,7 +14,7 @@ releaseScenario(
   },
 );
 
-releaseScenario("A canary returns to the retained version", webHosts(3), async (fleet) => {
+releaseScenario("Rolling back a canary restores the retained version", webHosts(3), async (fleet) => {
   await fleet.retain("v1");
   await fleet.rollOut("v2", "-node=w3");
   equal((await fleet.rollBack("-node=w3")).exitCode, 0);
@@ -22,7 +22,7 @@ releaseScenario("A canary returns to the retained version", webHosts(3), async (
 });
 
 releaseScenario(
-  "A host that only_if skips does not keep the bad version retained",
+  "A rollback retains the good version even if only_if skips a host",
   withLateHosts(3, 1).map((host) => ({ ...host, handlers: [{ ...DEPLOY, only_if: CONDITION }] })),
   async (fleet, _w1, _w2, w3, w4) => {
     w3.needs = (version) => version === "v1";
@@ -35,7 +35,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A host that has died in the bad version's handler catches up with the good one",
+  "A host that lost power while deploying the bad version catches up with the good one after a rollback",
   webHosts(3),
   async (fleet, w1) => {
     await fleet.retain("v1");
@@ -50,7 +50,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A sick host does not keep the bad version retained",
+  "A rollback retains the good version even if one host keeps failing",
   withLateHosts(3, 1),
   async (fleet, _w1, _w2, w3, w4) => {
     await fleet.retain("v1", "v2");
@@ -62,7 +62,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A named version is retained although the hosts have it already",
+  "A rollback to a named version retains it even if the hosts already have it",
   withLateHosts(3, 1),
   async (fleet, _w1, _w2, w3, w4) => {
     await fleet.retain("v1", "v2");
@@ -75,7 +75,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A second rollback leaves the retained value as the first has corrected it",
+  "A second rollback does not change the value that the first one retained",
   withLateHosts(2, 1),
   async (fleet, _w1, _w2, w3) => {
     await fleet.retain("v0", "v1", "v2");
@@ -87,7 +87,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "The hosts' version is retained, not the one that was retained before",
+  "A rollback retains the version that it restores, not the previously retained one",
   withLateHosts(2, 1),
   async (fleet, _w1, _w2, w3) => {
     await fleet.retain("v1");

@@ -6,16 +6,20 @@ import { CI_FLAGS, releaseScenario, WITH_FILES, withLateHosts } from "./releases
 
 const HOUR_MS = 3_600_000;
 
-releaseScenario("A rollback never goes to the version that it takes back", webHosts(1), async (fleet, w1) => {
-  for (const good of ["v1", "v2"]) {
-    await fleet.rollOut(good);
-    await fleet.failOn(w1, "bad");
-    const back = await fleet.rollBack();
-    match(back.output, new RegExp(`^Taking back bad\\b.* ${good}$`, "m"));
-    equal(back.exitCode, 0);
-  }
-  deepEqual(w1.payloads, ["v1", "bad", "v1", "v2", "bad", "v2"]);
-});
+releaseScenario(
+  "A rollback never restores the version that it is undoing, even if that version was released twice",
+  webHosts(1),
+  async (fleet, w1) => {
+    for (const good of ["v1", "v2"]) {
+      await fleet.rollOut(good);
+      await fleet.failOn(w1, "bad");
+      const back = await fleet.rollBack();
+      match(back.output, new RegExp(`^Taking back bad\\b.* ${good}$`, "m"));
+      equal(back.exitCode, 0);
+    }
+    deepEqual(w1.payloads, ["v1", "bad", "v1", "v2", "bad", "v2"]);
+  },
+);
 
 releaseScenario("A rollback returns to a hotfix that came after the canary", webHosts(3), async (fleet) => {
   await fleet.rollOut("v1");
@@ -28,7 +32,7 @@ releaseScenario("A rollback returns to a hotfix that came after the canary", web
 });
 
 releaseScenario(
-  "If an old version no longer starts, the advice names the present one, and goes there",
+  "If a rollout of an old version fails, the suggested rollback restores the newer version",
   webHosts(2),
   async (fleet, w1, w2) => {
     const { world, lb } = fleet;
@@ -48,7 +52,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A job that is repeated while a host is sick leaves the healthy hosts alone, and advises no rollback",
+  "Rerunning a CI job while one host is failing leaves the healthy hosts alone, and suggests no rollback",
   webHosts(3),
   async (fleet, w1, w2, w3) => {
     for (const version of ["v1", "v2"]) await fleet.rollOut(version, ...CI_FLAGS);
@@ -63,7 +67,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback while files travel only stops their rollout",
+  "A rollback during a file transfer stops that rollout, and changes no host",
   webHosts(2, WITH_FILES),
   async (fleet, w1, w2) => {
     for (const version of ["v1", "v2"]) await fleet.rollOut(version, "-retain", fleet.file(version));
@@ -80,7 +84,7 @@ releaseScenario(
 
 for (const [what, leader] of [["the same leader", "lb"], ["another leader", "w2"]]) {
   releaseScenario(
-    `A job whose files still travel does not overwrite a later job of ${what}`,
+    `A rollout that is still sending files does not overwrite a later rollout from ${what}`,
     webHosts(2, WITH_FILES),
     async (fleet, w1, w2) => {
       const { world } = fleet;
@@ -99,7 +103,7 @@ for (const [what, leader] of [["the same leader", "lb"], ["another leader", "w2"
 }
 
 releaseScenario(
-  "A host that has caught up with a wrong clock does not hide the last release",
+  "A rollback finds the last release even if a host caught up with a wrong clock",
   withLateHosts(2, 1),
   async (fleet, _w1, _w2, w3) => {
     await fleet.retain("v1", "v2");
@@ -112,7 +116,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A handler that has gained files goes back to a version without files, and gets an empty directory",
+  "A handler gets an empty directory in a rollback to a version from before it set `files`",
   webHosts(2),
   async (fleet, w1, w2) => {
     await fleet.retain("v1");
@@ -161,7 +165,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback names a target that has forgotten its run, and exits with 2",
+  "A rollback names a target that has lost its records, and exits with code 2",
   webHosts(3, { isForgetful: true, handlers: [{ ...DEPLOY, retained: false }] }),
   async (fleet, _w1, _w2, w3) => {
     await fleet.rollOut("v1");
@@ -176,7 +180,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "-auto-rollback warns of the retained value if a host has forgotten that version, and follows the others",
+  "-auto-rollback gives a host without records the other host's version, and warns that an older one is still retained",
   webHosts(2, { isForgetful: true, handlers: [{ ...DEPLOY, retained: false }] }),
   async (fleet, _w1, w2) => {
     await fleet.retain("v1");
@@ -190,7 +194,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "-auto-rollback warns only of a value that it has not gone to",
+  "-auto-rollback warns about the retained value only if it restored a different version",
   webHosts(2),
   async (fleet, w1) => {
     const warns = async (version) =>
@@ -216,7 +220,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "-auto-rollback does not warn of a value that was replaced while it waited",
+  "-auto-rollback does not warn about a retained value that was replaced while its rollout was queued",
   webHosts(2),
   async (fleet, w1) => {
     await fleet.retain("v1");

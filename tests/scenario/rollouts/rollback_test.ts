@@ -38,7 +38,7 @@ scenario(
 
 for (const [what, end] of [["dies", (host) => host.cutPower()], ["leaves", (host) => host.leave()]]) {
   scenario(
-    `A host that ${what} while it is observed returns with the good version`,
+    `A host that ${what} during its observation gets the good version when it returns after the rollback`,
     webHosts(3),
     async (world, lb, w1) => {
       await retain(world, "v1");
@@ -57,7 +57,7 @@ for (const [what, end] of [["dies", (host) => host.cutPower()], ["leaves", (host
 }
 
 scenario(
-  "The good version is retained although one host is broken for good",
+  "A rollback retains the good version, but exits with code 1, if one host's service never starts",
   withNewHost(4),
   async (world, lb, w1, w2, w3, w4) => {
     await retain(world, "v1");
@@ -74,7 +74,7 @@ scenario(
 );
 
 scenario(
-  "The doctor's advice takes back a version that has stopped halfway",
+  "The rollback that the doctor suggests undoes a rollout that stopped halfway",
   webHosts(3),
   async (world, lb, ...hosts) => {
     await retain(world, "v1");
@@ -92,7 +92,7 @@ scenario(
 );
 
 for (const [what, crashMs] of [["during its observation", 6_000], ["after its observation", 15_000]]) {
-  scenario(`A version that has crashed ${what} is no way back`, webHosts(4), async (world, lb, w1) => {
+  scenario(`A version that crashed ${what} is not a rollback target`, webHosts(4), async (world, lb, w1) => {
     await retain(world, "v1");
     world.release("v2", { crashMs, hosts: ["w1"] });
     world.release("v3", { handler: "fails" });
@@ -104,7 +104,7 @@ for (const [what, crashMs] of [["during its observation", 6_000], ["after its ob
 }
 
 for (const [what, payload] of [["binary", "\x01\x02\u00ff"], ["long", "x".repeat(400)]]) {
-  scenario(`The advice goes back to a ${what} payload`, webHosts(2), async (world, lb, w1) => {
+  scenario(`The suggested rollback restores a ${what} payload`, webHosts(2), async (world, lb, w1) => {
     await retain(world, payload);
     world.release("v2", CRASHES);
     const { advice } = await world.run(lb, "rollout deploy v2");
@@ -115,7 +115,7 @@ for (const [what, payload] of [["binary", "\x01\x02\u00ff"], ["long", "x".repeat
 }
 
 scenario(
-  "A rollback never toggles, and a second argument goes further back",
+  "A second rollback changes nothing, but naming a version goes further back",
   webHosts(2),
   async (world, lb, ...hosts) => {
     for (const version of ["v1", "v2", "v3"]) await retain(world, version);
@@ -138,7 +138,7 @@ scenario("A rollback stops the running rollout", webHosts(4), async (world, lb, 
 });
 
 scenario(
-  "-auto-rollback goes back before a waiting rollout starts",
+  "An automatic rollback runs before a queued rollout starts",
   webHosts(3),
   async (world, lb, w1, w2) => {
     await retain(world, "v1");

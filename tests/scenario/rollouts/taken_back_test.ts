@@ -5,7 +5,7 @@ import { CRASHES, retain, scenario, untilPrinted, webHosts } from "./fleets.ts";
 const AUTOMATIC = "rollout -auto-rollback -retain deploy v2";
 
 scenario(
-  "A rollout and its automatic rollback have one result for each watcher",
+  "-watch exits with code 1 whether it starts before, during or after an automatic rollback",
   webHosts(3),
   async (world, lb, w1, w2) => {
     await retain(world, "v1");
@@ -28,13 +28,17 @@ scenario(
   },
 );
 
-scenario("A rollback that the user has asked for has its own result", webHosts(2), async (world, lb) => {
-  await retain(world, "v1");
-  world.release("v2", CRASHES);
-  await world.run(lb, "rollout deploy v2");
-  await world.run(lb, "rollback deploy");
-  equal((await world.run(lb, "rollout -watch deploy")).exitCode, 0);
-});
+scenario(
+  "After a manual rollback, -watch returns the exit code of the rollback, not of the failed rollout",
+  webHosts(2),
+  async (world, lb) => {
+    await retain(world, "v1");
+    world.release("v2", CRASHES);
+    await world.run(lb, "rollout deploy v2");
+    await world.run(lb, "rollback deploy");
+    equal((await world.run(lb, "rollout -watch deploy")).exitCode, 0);
+  },
+);
 
 scenario(
   "-history and -log show the failed run until the next release",
@@ -67,7 +71,7 @@ scenario(
 );
 
 scenario(
-  "A rollout that the restart of its leader has cut is in the history",
+  "serf history shows a rollout that was interrupted by its leader's restart",
   webHosts(3),
   async (world, lb) => {
     await retain(world, "v1");

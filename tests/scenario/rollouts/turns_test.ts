@@ -14,8 +14,8 @@ function mostAtWork({ runs }): number {
 
 for (
   const [what, flags, change] of [
-    ["with a minimum", "-min-healthy=3 ", REBOOTING],
-    ["without a minimum", "", REBOOTING],
+    ["with -min-healthy", "-min-healthy=3 ", REBOOTING],
+    ["without -min-healthy", "", REBOOTING],
     ["without checks", "", { ...REBOOTING, copies: [] }],
   ]
 ) {
@@ -33,7 +33,7 @@ for (
 }
 
 scenario(
-  "Rollouts of different names for different hosts do not drain a service together",
+  "Rollouts of different events to different hosts do not drain the same service at once",
   webHosts(4, { handlers: [DEPLOY, CONFIGURE] }),
   async (world, lb, w1) => {
     const dns = watchDns(world, lb);
@@ -47,7 +47,7 @@ scenario(
 );
 
 scenario(
-  "A leader that was paused while its version was replaced stops",
+  "A leader stops its rollout if another rollout replaced its version while it was paused",
   webHosts(3),
   async (world, lb, ...hosts) => {
     await retain(world, "v1");
@@ -64,14 +64,18 @@ scenario(
   },
 );
 
-scenario("A leader that was paused without a rival goes on", webHosts(3), async (world, lb) => {
-  const rollout = world.type(lb, "rollout -retain deploy v2");
-  await untilPrinted(world, rollout, /w1 +ok/);
-  lb.pause(3_000);
-  equal((await world.finish(rollout)).summary, "Done: 3 ok. Retained");
-});
+scenario(
+  "A briefly paused leader continues if no other rollout has started",
+  webHosts(3),
+  async (world, lb) => {
+    const rollout = world.type(lb, "rollout -retain deploy v2");
+    await untilPrinted(world, rollout, /w1 +ok/);
+    lb.pause(3_000);
+    equal((await world.finish(rollout)).summary, "Done: 3 ok. Retained");
+  },
+);
 
-for (const [what, repair] of [["the same name", "deploy v1"], ["another name", "configure c1"]]) {
+for (const [what, repair] of [["the same event name", "deploy v1"], ["another event name", "configure c1"]]) {
   const hosts = webHosts(3, { handlers: [DEPLOY, CONFIGURE] });
   scenario(
     `A rollout that waits for a spare host yields to a repair with ${what}`,
@@ -102,13 +106,17 @@ scenario(
   },
 );
 
-scenario("A long rollout for other hosts does not make one give up", webHosts(6), async (world, lb, w1) => {
-  world.release("v2", { runMs: 20_000 });
-  const long = world.type(lb, "rollout -node=w1 -node=w2 -node=w3 -node=w4 deploy v2");
-  await world.pass(1_000);
-  const short = await world.run(w1, "rollout -node=w5 -node=w6 -wait=45s deploy v3");
-  deepEqual([short.exitCode, (await world.finish(long)).exitCode], [0, 0]);
-});
+scenario(
+  "A rollout does not time out behind a long rollout to other hosts",
+  webHosts(6),
+  async (world, lb, w1) => {
+    world.release("v2", { runMs: 20_000 });
+    const long = world.type(lb, "rollout -node=w1 -node=w2 -node=w3 -node=w4 deploy v2");
+    await world.pass(1_000);
+    const short = await world.run(w1, "rollout -node=w5 -node=w6 -wait=45s deploy v3");
+    deepEqual([short.exitCode, (await world.finish(long)).exitCode], [0, 0]);
+  },
+);
 
 async function terminateInReboot(world, lb, host): Promise<void> {
   await world.reach(() => host.isRestarting && !host.isUp);
@@ -119,7 +127,7 @@ async function terminateInReboot(world, lb, host): Promise<void> {
 
 for (const leader of ["lb", "w1"]) {
   scenario(
-    `Nobody waits for a host that was removed during its reboot, led by ${leader}`,
+    `The next rollout does not wait for a host that was removed during a reboot led by ${leader}`,
     webHosts(3, REBOOTING),
     async (world, lb, w1, w2) => {
       const reboot = world.type(world.host(leader), `rollout ${leader === "w1" ? "-node=w1 " : ""}reboot r1`);
@@ -132,7 +140,7 @@ for (const leader of ["lb", "w1"]) {
 }
 
 scenario(
-  "Nobody waits for a leader of all hosts that was removed during its reboot",
+  "The next rollout does not wait for a leader that was removed at the end of its own rolling reboot",
   webHosts(3, REBOOTING),
   async (world, lb, w1) => {
     const reboot = world.type(w1, "rollout -observe=0s reboot r1");
@@ -143,7 +151,7 @@ scenario(
 );
 
 scenario(
-  "-stop reports that it has ended the turn of a leader that is away",
+  "-stop releases the lease of a leader that has not returned from its reboot",
   webHosts(3, REBOOTING),
   async (world, lb, w1) => {
     const reboot = world.type(w1, "rollout -observe=0s reboot r1");
@@ -158,7 +166,7 @@ scenario(
 );
 
 scenario(
-  "A leader keeps its turn while it leaves for its reboot",
+  "A leader keeps its lease while it leaves the cluster to reboot",
   webHosts(3, REBOOTING),
   async (world, lb, w1) => {
     // The leave must include a renewal of the lease, which is due after 5 s.

@@ -11,7 +11,7 @@ async function crashDuringRollout(fleet, version: string, host): Promise<void> {
   equal((await fleet.finish(rollout)).exitCode, 1);
 }
 
-releaseScenario("Each host returns to its own last version", webHosts(3), async (fleet) => {
+releaseScenario("A rollback returns each host to its own previous version", webHosts(3), async (fleet) => {
   await fleet.rollOut("v1");
   await fleet.rollOut("v2");
   await fleet.rollBack("-node=w1");
@@ -21,7 +21,7 @@ releaseScenario("Each host returns to its own last version", webHosts(3), async 
 });
 
 releaseScenario(
-  "A version that was taken back is a way back once it has been released again",
+  "A rolled-back version becomes a rollback target once it is released again",
   webHosts(2),
   async (fleet) => {
     await fleet.retain("v1", "v2");
@@ -33,7 +33,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "The versions that a rollback to a named version has passed are no way back",
+  "Versions undone by a rollback to a named version are not rollback targets",
   webHosts(2),
   async (fleet, w1) => {
     await fleet.retain("v1", "v2", "v3");
@@ -45,7 +45,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A version that has crashed during its rollout is no way back for that host",
+  "A host does not roll back to a version that crashed on it during the rollout",
   webHosts(2),
   async (fleet, w1) => {
     await fleet.retain("v1");
@@ -57,7 +57,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A version that has succeeded after a crash is the way back, although its service has failed since",
+  "A version that crashed but later succeeded is a rollback target, even if its service has failed since",
   webHosts(1),
   async (fleet, w1) => {
     await crashDuringRollout(fleet, "v1", w1);
@@ -70,7 +70,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A host whose every run fails is given the good version too",
+  "A rollback deploys the good version even to a host whose handler always fails",
   webHosts(3),
   async (fleet, _w1, w2) => {
     await fleet.retain("v1");
@@ -82,7 +82,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A new host that has only the bad version follows the others",
+  "A new host that has run only the bad version rolls back to the same version as the others",
   withLateHosts(2, 1),
   async (fleet, _w1, _w2, w3) => {
     await fleet.retain("v1", "v2");
@@ -93,7 +93,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A host without an earlier version fails if the others differ",
+  "A rollback fails on a host with no earlier version if the other hosts end up on different versions",
   withLateHosts(2, 1),
   async (fleet, _w1, w2, w3) => {
     await fleet.rollOut("v1", "-node=w2");
@@ -137,16 +137,20 @@ releaseScenario(
   },
 );
 
-releaseScenario("A named version undoes a failed release of an older one", webHosts(2), async (fleet) => {
-  await fleet.retain("v1", "v2");
-  fleet.world.release("v1", { handler: "fails" });
-  equal((await fleet.attempt("v1", "-retain")).exitCode, 1);
-  await fleet.rollBackTo("v2");
-  await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
-});
+releaseScenario(
+  "A rollback to a named version undoes a failed release of an older version",
+  webHosts(2),
+  async (fleet) => {
+    await fleet.retain("v1", "v2");
+    fleet.world.release("v1", { handler: "fails" });
+    equal((await fleet.attempt("v1", "-retain")).exitCode, 1);
+    await fleet.rollBackTo("v2");
+    await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+  },
+);
 
 releaseScenario(
-  "A named version takes back a release on the hosts that no repair has reached",
+  "A rollback to a named version restores the remaining hosts after one host was repaired",
   webHosts(3),
   async (fleet, _w1, w2) => {
     await fleet.retain("v1");
@@ -158,7 +162,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A named version also goes to a marked host that has never run it",
+  "A rollback to a named version also deploys it to a host that skipped it but got a later release",
   webHosts(2),
   async (fleet) => {
     await fleet.rollOut("v1");
@@ -170,7 +174,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A named version does not go to a host that has had no later release",
+  "A rollback to a named version leaves a host alone if it got no later release",
   webHosts(2),
   async (fleet) => {
     await fleet.rollOut("v0");
