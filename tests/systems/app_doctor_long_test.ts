@@ -65,7 +65,7 @@ async function calmly(
 }
 
 testServices(
-  "the doctor is calm in routine work, and tells the state of a process",
+  "the doctor raises no alarm during routine work, and reports the state of a failing process",
   2,
   async (hosts, _shared, test) => {
     const [web1, web2] = hosts;

@@ -12,7 +12,7 @@ const STATE =
   cat /etc/serf/app-* /etc/systemd/system/shop*.s*t /etc/systemd/system/shop*.service; cut -d: -f1 /etc/passwd`;
 
 testHost(
-  "an application survives mistakes and faults, which name their causes",
+  "an application survives mistakes and failures, and the errors name their causes",
   addShop,
   addDuringRollout,
   output,

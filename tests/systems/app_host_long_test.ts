@@ -139,7 +139,7 @@ async function killedBuild(host: BootedDebian): Promise<void> {
 }
 
 testHost(
-  "a rollout sees through a crash loop, and ends a process with one signal",
+  "a rollout detects a crash loop, and stopping a process sends it only one SIGTERM",
   addShop,
   crashLoop,
   oneSignal,
@@ -189,7 +189,7 @@ async function oneSignal(host: BootedDebian): Promise<void> {
 }
 
 testHost(
-  "an application can be changed and removed, and takes nothing of others",
+  "an application can be changed and removed, and never takes over an existing unit, user, file or port",
   addShop,
   collisions,
   changes,

@@ -6,7 +6,7 @@ import { deploy, failure, pack, ROLLOUT, startStrictAgent, testHost, WEB } from 
 const TAKEN = "another program is listening on its port";
 
 testHost(
-  "an old unit cannot pass the checks of an application, and the doctor names each mistake",
+  "a leftover unit cannot make an application's checks pass, and the doctor reports each setup mistake",
   oldUnit,
   sameUserOnLoopback,
   proxyOnAnotherAddress,

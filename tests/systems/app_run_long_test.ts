@@ -40,7 +40,7 @@ web: python3 -m gunicorn -b :$PORT 'django.core.wsgi:get_wsgi_application()'`,
 };
 
 testHost(
-  "Django passes its check in production mode, and commands run as its application",
+  "Django passes its health check in production mode, and serf app run runs commands as the application",
   installing("python3-django gunicorn cron"),
   django,
   manual,

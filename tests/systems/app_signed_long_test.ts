@@ -14,25 +14,29 @@ const PROCFILE = `build: echo built >>"$DATA_DIR/builds"\n${WEB.replace(":", ": 
 const SERVED =
   "for page in index.html health; do busybox wget -qO- http://127.0.0.1:8080/$page; echo; done | xargs";
 
-testServices("a running application gets signatures, and keeps working", 3, async (hosts, shared) => {
-  await prepare(hosts, shared);
-  const site = { hosts, reader: new Reader(hosts) };
-  for (
-    const step of [
-      startUnsigned,
-      turnOn,
-      addHost,
-      refuseForgery,
-      rollBack,
-      changeVariable,
-      deployFromCi,
-      rotate,
-      turnOff,
-    ]
-  ) {
-    await step(site);
-  }
-});
+testServices(
+  "a running application keeps working when signing is turned on, rotated and turned off",
+  3,
+  async (hosts, shared) => {
+    await prepare(hosts, shared);
+    const site = { hosts, reader: new Reader(hosts) };
+    for (
+      const step of [
+        startUnsigned,
+        turnOn,
+        addHost,
+        refuseForgery,
+        rollBack,
+        changeVariable,
+        deployFromCi,
+        rotate,
+        turnOff,
+      ]
+    ) {
+      await step(site);
+    }
+  },
+);
 
 async function expectServed([, ...webs], text) {
   deepEqual(await Promise.all(webs.map((host) => host.run(SERVED))), [`${text}\n`, `${text}\n`]);

@@ -23,7 +23,11 @@ async function client(method) {
 Promise.all(["GET", "POST"].flatMap((method) => [1, 2, 3, 4].map(() => client(method))))
   .then(() => console.log(JSON.stringify(counts)));`;
 
-testHost("a single host behind Caddy loses no GET in a restart", installing("caddy nodejs"), restarts);
+testHost(
+  "a single host behind Caddy loses no GET request during a restart",
+  installing("caddy nodejs"),
+  restarts,
+);
 
 async function restarts(host: BootedDebian): Promise<void> {
   const { text } = codeBlocks(await readDocument("docs/apps.md")).find(({ language }) =>

@@ -11,7 +11,7 @@ import { RELEASE } from "../../lib/version.ts";
 const TARGET = "x86_64-unknown-linux-gnu";
 
 Deno.test({
-  name: "an archive becomes a service that answers, with the manual page",
+  name: "installing from an archive provides a working service and the man page",
   ignore: OURS === undefined || DEBIAN_ROOT === undefined,
   fn: async () => {
     const shared = await Deno.makeTempDir({ prefix: "serf-archive-" });

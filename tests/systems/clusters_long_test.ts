@@ -19,22 +19,26 @@ interface Site {
   readonly cache1: BootedDebian;
 }
 
-testServices("a host is in several clusters, and nothing acts on the wrong one", 3, async (hosts, shared) => {
-  const [lb, web1, cache1] = hosts as [BootedDebian, BootedDebian, BootedDebian];
-  await packOurs(`${RELEASE}+next`, `${shared}/next.deb`);
-  await Deno.copyFile(releasedSerf(RELEASES["1.4.0"]), `${shared}/released`);
-  await lb.connect([web1, cache1]);
-  for (const [index, host] of hosts.entries()) {
-    const name = NAMES[index];
-    await host.run(
-      `hostname ${name}; hostname >/etc/hostname; echo 127.0.1.1 ${name} >>/etc/hosts; ${INSTALL}`,
-    );
-  }
-  await warnsAndRefuses(cache1);
-  await followRecipe(hosts);
-  const steps = [addHandlers, staysApart, explains, scriptsChoose, stops, upgrades, reboots, removes];
-  for (const step of steps) await step({ lb, web1, cache1 });
-});
+testServices(
+  "a host can be in several clusters, and no command acts on the wrong one",
+  3,
+  async (hosts, shared) => {
+    const [lb, web1, cache1] = hosts as [BootedDebian, BootedDebian, BootedDebian];
+    await packOurs(`${RELEASE}+next`, `${shared}/next.deb`);
+    await Deno.copyFile(releasedSerf(RELEASES["1.4.0"]), `${shared}/released`);
+    await lb.connect([web1, cache1]);
+    for (const [index, host] of hosts.entries()) {
+      const name = NAMES[index];
+      await host.run(
+        `hostname ${name}; hostname >/etc/hostname; echo 127.0.1.1 ${name} >>/etc/hosts; ${INSTALL}`,
+      );
+    }
+    await warnsAndRefuses(cache1);
+    await followRecipe(hosts);
+    const steps = [addHandlers, staysApart, explains, scriptsChoose, stops, upgrades, reboots, removes];
+    for (const step of steps) await step({ lb, web1, cache1 });
+  },
+);
 
 async function warnsAndRefuses(host: BootedDebian): Promise<void> {
   await host.run("mkdir /etc/serf@early; echo {} >/etc/serf@early/handlers.json");

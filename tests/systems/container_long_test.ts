@@ -15,7 +15,7 @@ const CONFIG = {
 };
 
 Deno.test({
-  name: "the container image: configuration, background processes, end",
+  name: "the container image reads its configuration, reaps orphans and shuts down cleanly",
   ignore: OURS === undefined || BASE === undefined,
   fn: async (test) => {
     const folder = await Deno.makeTempDir({ prefix: "serf-image-" });
@@ -24,7 +24,7 @@ Deno.test({
       const image = await buildOurs(folder, "serf");
       await Deno.mkdir(configuration);
       await Deno.writeTextFile(`${configuration}/serf.json`, JSON.stringify(CONFIG));
-      await test.step("it reads the mounted configuration, and removes what handlers have left", async () => {
+      await test.step("it reads the mounted configuration, and reaps the orphaned processes of handlers", async () => {
         await using container = await Container.start(image, configuration);
         match(await container.run("serf members"), /^container +10\.0\.0\.1:7946 +alive/);
         await container.run("serf event -coalesce=false orphan");
@@ -38,7 +38,7 @@ Deno.test({
         // A zombie would stay in /proc.
         await eventually("it is gone", PATIENCE_MS, () => container.succeeds(`test ! -e ${orphan}`));
       });
-      await test.step("it leaves the cluster, and ends after its running handlers", async () => {
+      await test.step("when stopped, it leaves the cluster and lets running handlers finish", async () => {
         await using container = await Container.start(image, configuration);
         await container.run("serf event -coalesce=false slow");
         await eventually(
@@ -55,7 +55,7 @@ Deno.test({
         await using container = await Container.start(image, configuration);
         match(await container.run("serf members"), /role=web/);
       });
-      await test.step("the manual's `serf init` writes all that the next container needs into the volume", async () => {
+      await test.step("the manual's `serf init` command sets up the volume for the next container", async () => {
         const [, init] = /^docker run --rm .* (serf init .*)$/m.exec(await readDocument("docs/install.md"))!;
         await Deno.writeTextFile(`${configuration}/serf.json`, "{}");
         {

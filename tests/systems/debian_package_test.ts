@@ -16,7 +16,7 @@ const CONFIG = `{"node_name": "debian", "bind": "10.0.0.1", "retry_join": ["10.0
 const OBSERVER = "-rpc-addr=10.0.0.2:7373";
 
 Deno.test({
-  name: "the Debian package: install, upgrade, faulty configuration, removal",
+  name: "the Debian package handles installation, upgrades, an invalid configuration and removal",
   ignore: OURS === undefined || THEIRS === undefined || DEBIAN_ROOT === undefined,
   fn: async (test) => {
     const shared = await Deno.makeTempDir({ prefix: "serf-packages-" });

@@ -39,7 +39,7 @@ function serveNothing(): Deno.HttpServer<Deno.NetAddr> {
   );
 }
 
-Deno.test("install.sh names its download, and the reason of a failure", async () => {
+Deno.test("install.sh prints what it is downloading, and why a download failed", async () => {
   await using server = serveNothing();
   const address = `127.0.0.1:${server.addr.port}`;
   for (const client of ["curl", "wget"]) {
@@ -53,7 +53,7 @@ Deno.test("install.sh names its download, and the reason of a failure", async ()
   }
 });
 
-Deno.test("install.sh gives up if no server answers, and hints at the proxy", async () => {
+Deno.test("install.sh gives up if the server does not answer, and mentions https_proxy", async () => {
   // The system accepts the connections, and nobody answers the TLS handshake.
   using silent = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const url = `https://127.0.0.1:${silent.addr.port}`;
@@ -62,7 +62,7 @@ Deno.test("install.sh gives up if no server answers, and hints at the proxy", as
   }
 });
 
-Deno.test("install.sh installs only a higher version", async () => {
+Deno.test("install.sh downloads a version only if it is newer than the installed one", async () => {
   await using server = serveNothing();
   const installs = async (present: string, offered: string) => {
     const output = await install({ url: `http://127.0.0.1:${server.addr.port}`, present, offered });

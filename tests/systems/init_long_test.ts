@@ -8,7 +8,7 @@ const FILES = "/etc/serf/cluster.json /var/lib/serf/keyring.json";
 const STATE = `stat -c '%n %i %y %z' ${FILES}; cat ${FILES}`;
 const AS_NOBODY = "setpriv --reuid=nobody --regid=nogroup --clear-groups";
 
-testServices("serf init makes two packaged services an encrypted cluster", 2, async (hosts) => {
+testServices("serf init turns two hosts with the package into an encrypted cluster", 2, async (hosts) => {
   const [one, two] = hosts as [BootedDebian, BootedDebian];
   await one.connect([two]);
   await one.run("dpkg-deb --extract /shared/ours.deb /root/unpacked");

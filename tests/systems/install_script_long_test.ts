@@ -25,7 +25,7 @@ const BLOCKS = codeBlocks(await readDocument("docs/install.md"));
 const [FIRST, FURTHER] = BLOCKS[0]!.text.split("\n");
 
 testServices(
-  "install.sh makes members from nothing, and upgrades in each way",
+  "install.sh sets up new hosts as members, and upgrades each kind of installation",
   2,
   async (hosts, shared, test) => {
     const [one, two] = hosts as [BootedDebian, BootedDebian];
@@ -40,22 +40,22 @@ testServices(
       );
     }
     const steps = {
-      "it refuses what it cannot do": () => refuses(one),
-      "it makes members": () => makesMembers(one, two),
-      "a repeat restarts the agent with its key": () => finishesSetUp(one),
+      "it installs nothing on an unsupported system, or after a bad download": () => refuses(one),
+      "it sets up two hosts as a cluster": () => makesMembers(one, two),
+      "a rerun finishes an interrupted setup": () => finishesSetUp(one),
       "it upgrades the package": () => upgradesPackage(two, shared),
-      "a repeat finishes an upgrade of the package": () => finishesPackage(one),
+      "a rerun finishes an interrupted package upgrade": () => finishesPackage(one),
       "it upgrades in place": () => upgradesInPlace(two, shared),
-      "a repeat finishes an upgrade in place": () => finishesInPlace(two),
+      "a rerun finishes an interrupted in-place upgrade": () => finishesInPlace(two),
       "it replaces HashiCorp's agent": () => replacesHashicorp(two),
-      "it completes a copy": () => completesCopy(two),
-      "it overwrites no file of others": () => keepsOtherFiles(two),
-      "it uses /usr/bin": () => usesUsrBin(two),
-      "it uses /opt/bin": () => usesOptBin(two),
-      "it uses rpm": () => usesRpm(two, shared),
-      "rpm may demand signatures": () => withSignatures(two),
-      "another program may have the lock of rpm": () => withLock(two),
-      "rpm may leave out the documentation": () => withoutDocs(two),
+      "it adds the service to an executable that was copied by hand": () => completesCopy(two),
+      "it does not overwrite other programs' files": () => keepsOtherFiles(two),
+      "it installs to /usr/bin if there is no package manager": () => usesUsrBin(two),
+      "it installs to /opt/bin if /usr is read-only": () => usesOptBin(two),
+      "it uses rpm if apt-get is missing": () => usesRpm(two, shared),
+      "it works if rpm requires signatures": () => withSignatures(two),
+      "it waits if another program holds rpm's lock": () => withLock(two),
+      "it installs the licenses even if rpm excludes documentation": () => withoutDocs(two),
       "it replaces Fedora's package": () => replacesFedoras(two),
     };
     for (const [name, step] of Object.entries(steps)) await test.step(name, step);

@@ -9,20 +9,23 @@ const DROP_INS = "/etc/systemd/system/serf.service.d";
 const HOME = "query:home=mkdir -p $HOME/.npm && echo $HOME";
 
 testServices(
-  "the package cares for its user, and for what belongs to others",
+  "the package sets up the agent's user, and leaves other programs' files and ports alone",
   1,
   async ([host], shared, test) => {
     await packReleased("1.5.0", `${shared}/released.deb`);
     await host!.run("echo 127.0.1.1 $(hostname) >>/etc/hosts; dpkg -i /shared/released.deb");
-    await test.step("handlers have a home after an upgrade", () => hasHome(host!));
-    await test.step("an upgrade validates as the unit's user", () => validatesAsUser(host!));
-    await test.step("init refuses the port of another program", () => refusesTakenPort(host!));
-    await test.step("init takes no port for a Unix rpc_addr", () => ignoresUnixSocket(host!));
+    await test.step("handlers have a home directory after an upgrade", () => hasHome(host!));
+    await test.step("an upgrade validates the configuration as the unit's user", () =>
+      validatesAsUser(host!));
+    await test.step("init refuses a port that another program is using", () => refusesTakenPort(host!));
+    await test.step("init does not count a Unix socket in rpc_addr as a port in use", () =>
+      ignoresUnixSocket(host!));
     await test.step("a purge deletes only the agent's files", () => purges(host!));
     await test.step("a purge keeps the user and the groups", async () => {
       await host!.run("getent passwd _serf && getent group _serf && getent group serf");
     });
-    await test.step("a new user has a home, also for a named cluster", () => hasHomeAtOnce(host!));
+    await test.step("a newly created user has a home directory, even for a named cluster", () =>
+      hasHomeAtOnce(host!));
   },
 );
 

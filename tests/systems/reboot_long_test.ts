@@ -31,20 +31,24 @@ testServices("the first host rejoins after a reboot in which its network comes u
   await one.untilSucceeds("serf doctor | grep 'No problems found'");
 });
 
-testServices("validate repairs the state files after the agent was run as root", 1, async ([host]) => {
-  await host.run(`${INSTALL} && systemctl stop serf && serf init`);
-  await host.run("systemd-run --unit=by-hand serf agent -config-dir=/etc/serf");
-  await host.untilSucceeds("serf leave");
-  await host.untilSucceeds("! systemctl is-active by-hand");
-  await host.try("systemctl start serf");
-  await host.untilSucceeds(
-    "journalctl -u serf | grep 'snapshot: permission denied. The file belongs to root'",
-  );
-  await host.run("chown _serf /var/lib/serf/snapshot && systemctl restart serf");
-  await host.untilSucceeds("journalctl -u serf | grep 'snapshot.events: .* The file belongs to root'");
-  const commands = [...(await host.run("serf validate /etc/serf")).matchAll(/, run: (.*)/g)];
-  equal(commands.length, 1);
-  await host.run(`${commands[0][1]} && systemctl restart serf`);
-  equal(await host.run("find /var/lib/serf ! -user _serf"), "");
-  equal(await host.run("serf validate /etc/serf"), "1 file read\nThe configuration is valid.\n");
-});
+testServices(
+  "validate suggests a command that repairs the state files after the agent was run as root",
+  1,
+  async ([host]) => {
+    await host.run(`${INSTALL} && systemctl stop serf && serf init`);
+    await host.run("systemd-run --unit=by-hand serf agent -config-dir=/etc/serf");
+    await host.untilSucceeds("serf leave");
+    await host.untilSucceeds("! systemctl is-active by-hand");
+    await host.try("systemctl start serf");
+    await host.untilSucceeds(
+      "journalctl -u serf | grep 'snapshot: permission denied. The file belongs to root'",
+    );
+    await host.run("chown _serf /var/lib/serf/snapshot && systemctl restart serf");
+    await host.untilSucceeds("journalctl -u serf | grep 'snapshot.events: .* The file belongs to root'");
+    const commands = [...(await host.run("serf validate /etc/serf")).matchAll(/, run: (.*)/g)];
+    equal(commands.length, 1);
+    await host.run(`${commands[0][1]} && systemctl restart serf`);
+    equal(await host.run("find /var/lib/serf ! -user _serf"), "");
+    equal(await host.run("serf validate /etc/serf"), "1 file read\nThe configuration is valid.\n");
+  },
+);

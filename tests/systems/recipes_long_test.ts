@@ -22,7 +22,7 @@ interface Site {
   readonly secret: string;
 }
 
-testServices("the recipes for automatic set-ups make members", 2, async (hosts, shared, test) => {
+testServices("the recipes for automated setup add hosts to the cluster", 2, async (hosts, shared, test) => {
   const [first, host] = hosts as [BootedDebian, BootedDebian];
   await downloadWithDependencies("ansible-core cloud-init", `${shared}/others`);
   await first.connect([host]);
@@ -32,7 +32,7 @@ testServices("the recipes for automatic set-ups make members", 2, async (hosts, 
     DEBIAN_FRONTEND=noninteractive apt-get install -y /shared/others/*.deb`);
   const site = { first, host, secret: /^serf1:.*/m.exec(output)![0] };
   await test.step("Ansible repeats a restart that has failed", () => ansible(site));
-  await test.step("cloud-init fails with a damaged secret, and joins with a whole one", () =>
+  await test.step("cloud-init fails with a damaged join secret, and joins with a valid one", () =>
     cloudInit(site));
   await test.step("the clone of an image is a new member, with the same services", () => image(site));
 });

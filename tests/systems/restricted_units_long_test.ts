@@ -38,7 +38,7 @@ testServices(
     await prepare(host, shared);
     const steps = {
       "deb: a system call filter": () => runsUnderFilter(host),
-      "deb: a handler that has the filter upgrades": () => upgradesFromHandler(host),
+      "deb: a handler upgrades the package under a system call filter": () => upgradesFromHandler(host),
       "deb: a named cluster": () => treatsClustersSeparately(host),
       "deb: settings that the agent cannot run with": () => keepsOldAgent(host),
       "deb: a restart that fails": () => reportsFailedRestart(host),

@@ -32,7 +32,7 @@ END
 systemctl restart serf`;
 
 testServices(
-  "a build that crashes shows its error, and -auto-rollback takes it back",
+  "a rollout shows the error of a version that crashes, and -auto-rollback undoes it",
   3,
   async (hosts, shared) => {
     const [lb, ...webs] = hosts;

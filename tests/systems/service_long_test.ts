@@ -3,7 +3,7 @@ import { ok } from "../support/assert.ts";
 import { installWithoutPrivateAddress, RESTARTS, testService } from "./service.ts";
 
 testService(
-  "the service pauses between its attempts, and a command waits for an agent that is just starting",
+  "systemd pauses between restarts of the service, and a command waits for an agent that is starting",
   async (debian) => {
     await installWithoutPrivateAddress(debian);
     await debian.run("sleep 10");

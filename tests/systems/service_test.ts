@@ -6,7 +6,7 @@ import { codeBlocks, readDocument } from "../support/documents.ts";
 import { installWithoutPrivateAddress, RESTARTS, testService } from "./service.ts";
 
 testService(
-  "the service: a host that is not ready, a faulty configuration, reloads, and the example for HAProxy",
+  "the service handles a missing address, an invalid configuration and reloads, and the HAProxy example works",
   async (debian) => {
     await startWithoutPrivateAddress(debian);
     await refuseFaultyConfiguration(debian);

@@ -14,7 +14,7 @@ const RECIPES = codeBlocks(await readDocument("docs/access.md")).filter(({ text 
   text.startsWith("# on ")
 );
 
-Deno.test("the tutorial has the configurations of discovery.md for the load balancer", async () => {
+Deno.test("the tutorial configures the load balancer as discovery.md does", async () => {
   const [, dns] = codeBlocks(await readDocument("docs/discovery.md")).filter(({ language }) =>
     language === "json"
   );
@@ -23,7 +23,7 @@ Deno.test("the tutorial has the configurations of discovery.md for the load bala
   }
 });
 
-Deno.test("the tutorial needs at most eight commands until the first deployment, and no file on a web host", () => {
+Deno.test("the tutorial reaches the first deployment in at most eight commands, without writing a file on a web host", () => {
   const script = [FIRST_HOST, JOIN, ADD, DEPLOY].map(({ text }) => text).join("");
   const commands = script.replace(/<<'END'\n[^]*?^END$|^#.*\n/gm, "").trim().split(/\n|;|&&/);
   ok(commands.length <= 8, commands.join("\n"));

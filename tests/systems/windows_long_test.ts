@@ -76,7 +76,8 @@ class Host {
 }
 
 Deno.test({
-  name: "on Windows, hosts from serf init deploy a file with a handler in a folder with a space, and go back",
+  name:
+    "on Windows, hosts set up by serf init deploy a file and roll back, even with a space in the handler's path",
   ignore: DEBIAN_ROOT === undefined,
   fn: async () => {
     const outside = await Deno.makeTempDir({ prefix: "serf-systems-" });

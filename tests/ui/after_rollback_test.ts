@@ -21,21 +21,22 @@ Deno.test({
           };
           const [view] = shop.deployed.rollouts;
           await page.locator(".rollout").waitFor();
-          await test.step("it tells the error once, and advises nothing", () => tellFailure(page));
+          await test.step("the error is shown once, and no rollback is suggested", () => tellFailure(page));
           await test.step("no button covers the output", () => keepOutputFree(page));
-          await test.step("the column of versions takes the free room", () => showWholeVersions(page));
-          await test.step("the age of the diagnosis is not that of the failure", async () => {
+          await test.step("the versions column is wide enough to show its whole text", () =>
+            showWholeVersions(page));
+          await test.step("the age of the diagnosis is labeled 'checked', so it is not mistaken for the age of the failure", async () => {
             await page.locator(".findings header .quiet").waitFor();
             match(await textOf(page, ".findings header"), /was rolled back\. checked \d+ \w+ ago/);
           });
-          await test.step("the failure outlasts the leader's memory", async () => {
+          await test.step("the failure is still shown after the leader forgets the rollout", async () => {
             await showRollouts([]);
             match(
               await textOf(page, ".taken-back"),
               /FAILED on web1 5 min ago, and was taken back.*KeyError/,
             );
           });
-          await test.step("a rollback whose signature was rejected is not to be repeated", async () => {
+          await test.step("if the rollback's signature was rejected, the page suggests signing the earlier version", async () => {
             const end = {
               summary: "Failed: 0 ok, 1 failed",
               fault: "",
@@ -45,7 +46,7 @@ Deno.test({
             await showRollouts([{ ...view, autoRollback: { ...view.autoRollback, end } }]);
             match(await textOf(page, ".rollout"), /To roll back, sign the earlier version/);
           });
-          await test.step("a failed rollback is to be finished", async () => {
+          await test.step("if the rollback failed, the page suggests the command that finishes it", async () => {
             const end = { summary: "Failed: 0 ok, 1 failed", fault: "", exitCode: 1 };
             await showRollouts([{ ...view, autoRollback: { ...view.autoRollback, end } }]);
             match(

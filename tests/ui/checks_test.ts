@@ -24,7 +24,7 @@ async function loadInVirtualTime(page: Page, nowMs: number): Promise<void> {
 }
 
 Deno.test({
-  name: "dashboard: a problem that has ended without an event is gone from the page after a minute",
+  name: "dashboard: a resolved problem disappears after a minute, even if no event announces it",
   ignore: !HAS_BROWSER,
   fn: () =>
     withExamplePage(
@@ -85,7 +85,7 @@ Deno.test({
 
 Deno.test({
   name:
-    "dashboard: the services are counted, and a click shows their members with the copies that do not pass",
+    "dashboard: each service shows its count of healthy copies, and a click lists its members, including drained ones",
   ignore: !HAS_BROWSER,
   fn: () =>
     withExamplePage(12, ({ url, source }) => {

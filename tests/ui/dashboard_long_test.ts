@@ -6,7 +6,7 @@ import { testDashboard, withDashboard } from "./live_page.ts";
 const ALL_CLEAR_LIMIT = { timeout: 150_000 };
 
 testDashboard(
-  "finds no problem among ten agents, also after one has failed and returned",
+  "finds no problem among ten agents, even after one fails and returns",
   (ours) =>
     withAgents(async (start) => {
       const begin = (index: number) =>

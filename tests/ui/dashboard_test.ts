@@ -54,7 +54,7 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
   });
 });
 
-testDashboard("asks for the token, and connects again when the agent was restarted", async (ours) => {
+testDashboard("asks for the token, and reconnects after the agent restarts", async (ours) => {
   const config = await Deno.makeTempFile({ suffix: ".json" });
   await Deno.writeTextFile(config, JSON.stringify({ rpc_auth: "sekret" }));
   const spec = { binary: ours, name: "a", host: `${NETWORK}.30`, args: [`-config-file=${config}`] };

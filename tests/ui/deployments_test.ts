@@ -39,11 +39,14 @@ Deno.test({
             await page.addInitScript(FAKE_AGENT);
             await page.clock.install({ time: report.writtenAtMs - 3_600_000 });
             await page.clock.pauseAt(report.writtenAtMs);
-            await test.step("a rollout runs, waits and ends", () => followRollout(page, deployed));
-            await test.step("old data is marked, and a hidden page does not ask", () =>
+            await test.step("a rollout is shown as it runs, waits and ends", () =>
+              followRollout(page, deployed));
+            await test.step("stale data is marked, and a hidden page stops polling", () =>
               becomeStale(page, deployed));
-            await test.step("no deployments, and an older agent", () => showNothing(page, deployed));
-            await test.step("1 000 hosts with hostile texts", () => showLarge(page, source));
+            await test.step("the versions are hidden if nothing is deployed or the agent is too old", () =>
+              showNothing(page, deployed));
+            await test.step("with 1,000 hosts, hostile text is escaped and does not overflow the page", () =>
+              showLarge(page, source));
           })
         ),
     ),

@@ -8,7 +8,7 @@ import { withExamplePage } from "../lab/dashboard/example_page.ts";
 const MEMBERS = 5_000;
 
 Deno.test({
-  name: "dashboard: fits every width, shows only what is visible, and is used with the keyboard",
+  name: "dashboard: fits every width, renders only the visible rows, and works with the keyboard",
   ignore: !HAS_BROWSER,
   fn: () =>
     withExamplePage(MEMBERS, async ({ url, html }) => {

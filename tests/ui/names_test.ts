@@ -10,7 +10,7 @@ const SHOWN = "a`reboot`\\u202eb\\x1b";
 const HEBREW = "\u05e9\u05e8\u05ea";
 
 Deno.test({
-  name: "dashboard: names stay text, and encryption that is not enforced is not called encrypted",
+  name: "dashboard: hostile names are shown as plain text, and the header says if encryption is not enforced",
   ignore: !HAS_BROWSER,
   fn: () =>
     withExamplePage(12, async ({ url, source: { example: { report, diagnosis } } }) => {

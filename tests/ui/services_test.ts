@@ -21,10 +21,11 @@ Deno.test({
       showShop(source, shopInRollout(small));
       return withBrowser((browser) =>
         withPage(browser, url, { viewport: { width: 1280, height: 800 } }, async (page) => {
-          await test.step("a host at work is shown, and is no warning", () => showRollout(page));
-          await test.step("a failure shows before the diagnosis has it", () =>
+          await test.step("a host that is deploying is shown without a warning", () => showRollout(page));
+          await test.step("a failed rollout is shown before the doctor reports it", () =>
             failRollout(page, source, shopAfterFailure(small)));
-          await test.step("one fault is told once", () => tellOnce(page, shopAfterFailure(small)));
+          await test.step("an error is shown only once after the doctor reports it too", () =>
+            tellOnce(page, shopAfterFailure(small)));
         })
       );
     }),

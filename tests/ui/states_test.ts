@@ -9,7 +9,7 @@ import { type ExamplePage, withExamplePage } from "../lab/dashboard/example_page
 const APART_MS = 500;
 
 Deno.test({
-  name: "dashboard: its address says what it shows, and it says how old its data is",
+  name: "dashboard: the URL stores the current view, and the page says how old its data is",
   ignore: !HAS_BROWSER,
   fn: () =>
     withExamplePage(
@@ -26,7 +26,7 @@ Deno.test({
 
 Deno.test({
   name:
-    "dashboard: one problem on several hosts is one entry, no entry is cut, and a member's panel has its problems",
+    "dashboard: a problem on several hosts is shown once, no entry is clipped, and a member's panel lists its problems",
   ignore: !HAS_BROWSER,
   fn: () =>
     withExamplePage(60, async ({ url, source: { example: { diagnosis, report } } }) => {
