@@ -30,7 +30,7 @@ async function exchange(world: TransportWorld, held: "both" | "opener" | "peer")
 
 /** Registers these tests. */
 export function idleStreamContract(test: Register): void {
-  test("a held stream stays open after the exchange's deadline", async (world) => {
+  test("an idle stream stays open after the exchange's deadline", async (world) => {
     const { atOpener, atPeer } = await exchange(world, "both");
     await world.pass(60_000);
     deepEqual([atOpener.ends, atPeer.ends], [[], []]);
@@ -40,7 +40,7 @@ export function idleStreamContract(test: Register): void {
     const ends = (pair: Pair) =>
       closing === "opener" ? [pair.atOpener, pair.atPeer] as const : [pair.atPeer, pair.atOpener] as const;
 
-    test(`the ${closing} closes a held stream: the other end receives a goodbye`, async (world) => {
+    test(`the ${closing} closes an idle stream: the other end receives a goodbye`, async (world) => {
       const [near, far] = ends(await exchange(world, "both"));
       near.stream!.close();
       near.stream!.close();
@@ -61,7 +61,7 @@ export function idleStreamContract(test: Register): void {
       deepEqual([near.ends, far.ends], [[], [false]]);
     });
 
-    test(`the ${closing} closes its held streams and exits: the other end receives a goodbye`, async (world) => {
+    test(`the ${closing} closes its idle streams and exits: the other end receives a goodbye`, async (world) => {
       const pair = await exchange(world, "both");
       const [near, far] = ends(pair);
       near.stream!.close();
@@ -70,7 +70,7 @@ export function idleStreamContract(test: Register): void {
       deepEqual([near.ends, far.ends], [[], [true]]);
     });
 
-    test(`only the ${closing} holds the stream: it is notified without a goodbye`, async (world) => {
+    test(`only the ${closing} keeps the stream open: it is notified of the stream's end, without a goodbye`, async (world) => {
       const [near, far] = ends(await exchange(world, closing));
       await world.until(() => near.ends.length > 0);
       await world.pass(50);
@@ -78,7 +78,7 @@ export function idleStreamContract(test: Register): void {
     });
   }
 
-  test("both ends close a held stream at the same time: neither is notified", async (world) => {
+  test("both ends close an idle stream at the same time: neither is notified", async (world) => {
     const { atOpener, atPeer } = await exchange(world, "both");
     atOpener.stream!.close();
     atPeer.stream!.close();
@@ -86,7 +86,7 @@ export function idleStreamContract(test: Register): void {
     deepEqual([atOpener.ends, atPeer.ends], [[], []]);
   });
 
-  test("the peer's held stream ends when the opener refuses its incomplete reply", async (world) => {
+  test("the peer's idle stream ends when the opener refuses its incomplete reply", async (world) => {
     const a = await start(world);
     const b = await start(world);
     const atPeer = b.sink.holder = new Holder();
@@ -100,7 +100,7 @@ export function idleStreamContract(test: Register): void {
     ok(outcome.error !== undefined);
   });
 
-  test("a peer that holds a stream and sends no reply is notified of the stream's end", async (world) => {
+  test("a peer that keeps a stream open but sends no reply is notified of the stream's end", async (world) => {
     const a = await start(world);
     const b = await start(world);
     const atPeer = b.sink.holder = new Holder();

@@ -165,7 +165,7 @@ Deno.test("A drain is saved while a handler runs, even if its file was deleted",
   match(host.text("/s.checks"), /drain/i);
 });
 
-Deno.test("A handler that never ends delays the new files for ten minutes", async () => {
+Deno.test("A hanging handler delays the recreation of deleted files by only ten minutes", async () => {
   const host = await withRunningHandler();
   await host.pass(590);
   equal(host.missing.size, FILES.length);
@@ -173,7 +173,7 @@ Deno.test("A handler that never ends delays the new files for ten minutes", asyn
   equal(host.missing.size, 0);
 });
 
-Deno.test("A deleted directory is logged once and reported, and the files return with it", async () => {
+Deno.test("A deleted directory is logged once and reported, and its files are recreated once it exists again", async () => {
   const { agent, host } = await create();
   const failed = () => agent.disk.failedWrites().map(({ path, error, isUnused }) => [path, error, isUnused]);
   host.delete(["/s"], "directory");
@@ -189,7 +189,7 @@ Deno.test("A deleted directory is logged once and reported, and the files return
   deepEqual([host.missing.size, failed()], [0, []]);
 });
 
-Deno.test("A stalled disk has one lookup at a time, and leaves no timer after shutdown", async () => {
+Deno.test("On a stalled disk, only one file lookup runs at a time, and no timer is left after shutdown", async () => {
   for (const stalls of ["lookups", "writes", "both"]) {
     const { agent, host } = await create();
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -209,7 +209,7 @@ Deno.test("A stalled disk has one lookup at a time, and leaves no timer after sh
   }
 });
 
-Deno.test("A file that was not a snapshot is not written again, but the history is", async () => {
+Deno.test("If the snapshot path held some other file, that file is not recreated, but the history file is", async () => {
   const host = new Host();
   (await host.openStorage("/s")).write("append", new TextEncoder().encode("other text\n"), () => {});
   await create({}, host);
@@ -218,7 +218,7 @@ Deno.test("A file that was not a snapshot is not written again, but the history 
   deepEqual([...host.missing.keys()], ["/s"]);
 });
 
-Deno.test("A member of the library writes its deleted snapshot again, but not when it leaves", async () => {
+Deno.test("A library member recreates its deleted snapshot, but not when it leaves", async () => {
   const host = new Host();
   const options = { name: "a", bind: "10.1.0.1", snapshot: "/s", log: () => {} };
   const member = await inTime(host, startMember(options, host));

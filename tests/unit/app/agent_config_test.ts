@@ -25,14 +25,14 @@ function edited() {
   return { ...config, log_level: "debug" };
 }
 
-Deno.test("all edits of the file survive a repeated add", () => {
+Deno.test("running app add again keeps all edits to the config file", () => {
   deepEqual(added("web=8080/health worker", edited()), edited());
   const own = { tags: { "shop-web": "80" }, command: "warm" };
   const { checks } = added("web=80");
   deepEqual(added("web=80", { checks: [own, ...checks] }).checks, [...checks, own]);
 });
 
-Deno.test("other processes change only what follows from them", () => {
+Deno.test("changing the list of processes updates only the settings that depend on it", () => {
   const config = added("web=127.0.0.1:81 mail", edited(), { stopped: ["shop-worker"] });
   deepEqual(config.checks, [
     {
@@ -50,7 +50,7 @@ Deno.test("other processes change only what follows from them", () => {
   deepEqual(config.event_handlers, [{ ...deploy, services: ["shop-web", "shop-mail", "www"] }, ...others]);
 });
 
-Deno.test("a check by HTTP acts as a proxy, and keeps its Host until -host is given again", () => {
+Deno.test("an HTTP check sends the headers of a proxy, and keeps its Host header until -host is given again", () => {
   const headersOf = (present, host) => added("web=80/", present, { host }).checks[0].headers;
   const named = added("web=80/", {}, { host: "shop.example.com" });
   deepEqual(headersOf({}), { "X-Forwarded-Proto": "https" });

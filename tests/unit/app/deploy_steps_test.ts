@@ -114,7 +114,7 @@ function testHost(name: string, run: (host: Host) => Promise<void>): void {
 }
 
 testHost(
-  "a version is built in its final directory and released, and runs only after the switch",
+  "`prepare` builds a version in its final directory and runs `release`, but the version runs only after the switch",
   async (host) => {
     await host.deploy(await host.pack("v1"));
     const v2 = await host.pack("v2", { procfile: RECORDED.replace("build: ", "build: pwd -P >built; ") });
@@ -127,51 +127,60 @@ testHost(
   },
 );
 
-testHost("what has succeeded is not repeated for the same files, but for another .env", async (host) => {
-  const [v1, v2] = [await host.pack("v1", { env: "A=1" }), await host.pack("v2", { env: "A=1" })];
-  for (const version of [v1, v1, v2, v1]) await host.deploy(version);
-  deepEqual(await host.takeLog(), ["build v1", "release v1", "build v2", "release v2"]);
-  await Deno.writeTextFile(`${v1.directory}/.env`, "A=2");
-  const running = await host.sh("realpath current");
-  await host.deploy(v1);
-  deepEqual(await host.takeLog(), ["build v1", "release v1"]);
-  ok(running !== await host.sh("realpath current"));
-});
-
-testHost("release runs only in a rollout, also for a version that has run without it", async (host) => {
-  for (const trigger of ["catch-up", "rollback", ""]) {
-    await host.deploy(await host.pack(`by ${trigger}.`), trigger);
-  }
-  deepEqual(await host.takeLog(), ["build by catch-up.", "build by rollback.", "build by ."]);
-  const v1 = await host.pack("v1");
-  await host.deploy(v1, "catch-up");
-  await host.deploy(v1);
-  deepEqual(await host.takeLog(), ["build v1", "release v1"]);
-});
-
-testHost("a failed build leaves nothing, and a failed release is repeated without a build", async (host) => {
-  await host.deploy(await host.pack("v1"));
-  const broken = await host.pack("v2", { procfile: "web: x\nbuild: printf 'no compiler\\6'; exit 3" });
-  equal(
-    await host.refusal(broken),
-    "Running build\nno compiler\nbuild failed with exit status 3: no compiler\n",
-  );
-  deepEqual(await host.unpacked(), ["v1"]);
-  match((await host.call(switchVersion, broken)).output, /^Another deployment replaced this version/);
-  await host.takeLog();
-
-  const v3 = await host.pack("v3", {
-    procfile: RECORDED.replace("release: ", "release: test -e ../../../db && "),
-  });
-  match(await host.refusal(v3), /release failed with exit status 1\n$/);
-  equal(await host.runWeb(), "v1");
-  await host.sh("touch db");
-  await host.deploy(v3);
-  deepEqual(await host.takeLog(), ["build v3", "release v3"]);
-});
+testHost(
+  "`build` and `release` do not run again for the same files, but do if .env changes",
+  async (host) => {
+    const [v1, v2] = [await host.pack("v1", { env: "A=1" }), await host.pack("v2", { env: "A=1" })];
+    for (const version of [v1, v1, v2, v1]) await host.deploy(version);
+    deepEqual(await host.takeLog(), ["build v1", "release v1", "build v2", "release v2"]);
+    await Deno.writeTextFile(`${v1.directory}/.env`, "A=2");
+    const running = await host.sh("realpath current");
+    await host.deploy(v1);
+    deepEqual(await host.takeLog(), ["build v1", "release v1"]);
+    ok(running !== await host.sh("realpath current"));
+  },
+);
 
 testHost(
-  "three versions stay, and those that have never run replace neither of the last two",
+  "`release` runs only in a rollout, even if a catch-up already installed the version",
+  async (host) => {
+    for (const trigger of ["catch-up", "rollback", ""]) {
+      await host.deploy(await host.pack(`by ${trigger}.`), trigger);
+    }
+    deepEqual(await host.takeLog(), ["build by catch-up.", "build by rollback.", "build by ."]);
+    const v1 = await host.pack("v1");
+    await host.deploy(v1, "catch-up");
+    await host.deploy(v1);
+    deepEqual(await host.takeLog(), ["build v1", "release v1"]);
+  },
+);
+
+testHost(
+  "a failed `build` leaves nothing behind, and a failed `release` is retried without rebuilding",
+  async (host) => {
+    await host.deploy(await host.pack("v1"));
+    const broken = await host.pack("v2", { procfile: "web: x\nbuild: printf 'no compiler\\6'; exit 3" });
+    equal(
+      await host.refusal(broken),
+      "Running build\nno compiler\nbuild failed with exit status 3: no compiler\n",
+    );
+    deepEqual(await host.unpacked(), ["v1"]);
+    match((await host.call(switchVersion, broken)).output, /^Another deployment replaced this version/);
+    await host.takeLog();
+
+    const v3 = await host.pack("v3", {
+      procfile: RECORDED.replace("release: ", "release: test -e ../../../db && "),
+    });
+    match(await host.refusal(v3), /release failed with exit status 1\n$/);
+    equal(await host.runWeb(), "v1");
+    await host.sh("touch db");
+    await host.deploy(v3);
+    deepEqual(await host.takeLog(), ["build v3", "release v3"]);
+  },
+);
+
+testHost(
+  "a host keeps three versions, which always include the last two that ran",
   async (host) => {
     const edit = "mkdir cache && touch cache/file && chmod 555 cache";
     for (const name of ["v1", "v2", "v3", "v4"]) await host.deploy(await host.pack(name, { edit }));
@@ -185,7 +194,7 @@ testHost(
   },
 );
 
-testHost("the running version stays even if its record is lost", async (host) => {
+testHost("the running version is kept even if its record is lost", async (host) => {
   const v1 = await host.pack("v1");
   await host.deploy(v1);
   await host.sh("rm current/record.json");
@@ -194,7 +203,7 @@ testHost("the running version stays even if its record is lost", async (host) =>
   equal(await host.runWeb(), "v1");
 });
 
-testHost("a build ends when the connection closes, and does not count", async (host) => {
+testHost("a build is stopped and discarded when the connection closes", async (host) => {
   const version = await host.pack("v1", { procfile: "web: x\nbuild: touch ../../../begun; exec sleep 1000" });
   const call = host.call(prepare, version);
   await eventually("the build runs", PATIENCE_MS, async () => (await host.sh("ls")).includes("begun"));
@@ -216,22 +225,25 @@ testHost("the variables of .env reach each command as they are, except PORT", as
   equal(await host.sh("ls | grep -c '^run$' || true"), "0");
 });
 
-testHost("a rollout must not lose .env, but a rollback and a catch-up may", async (host) => {
-  const [secret, bare] = [await host.pack("v1", { env: "A=1" }), await host.pack("v2")];
-  for (const trigger of ["rollback", "catch-up"]) {
+testHost(
+  "a version that drops .env is refused in a rollout, but allowed in a rollback or catch-up",
+  async (host) => {
+    const [secret, bare] = [await host.pack("v1", { env: "A=1" }), await host.pack("v2")];
+    for (const trigger of ["rollback", "catch-up"]) {
+      await host.deploy(secret);
+      match(
+        await host.refusal(bare),
+        /^This version has no \.env, but the running version has one\. Add -keep-files/,
+      );
+      await host.deploy(bare, trigger);
+    }
     await host.deploy(secret);
-    match(
-      await host.refusal(bare),
-      /^This version has no \.env, but the running version has one\. Add -keep-files/,
-    );
-    await host.deploy(bare, trigger);
-  }
-  await host.deploy(secret);
-  await host.deploy(await host.pack("v3", { env: "" }));
-});
+    await host.deploy(await host.pack("v3", { env: "" }));
+  },
+);
 
 testHost(
-  "a missing worker is a note, and a missing process with a port fails before the build",
+  "a Procfile that lacks a worker causes a note, but one that lacks a process with a port fails before the build",
   async (host) => {
     equal(
       await host.deploy(await host.pack("v1", { procfile: "web: cat name", edit: "touch .env" })),
@@ -243,7 +255,7 @@ testHost(
   },
 );
 
-testHost("an archive that is cut, or has no usable Procfile, is refused", async (host) => {
+testHost("an archive is refused if it is truncated or has no usable Procfile", async (host) => {
   for (
     const edit of [
       "mkdir shop; mv Procfile shop",
@@ -262,7 +274,7 @@ testHost("an archive that is cut, or has no usable Procfile, is refused", async 
   deepEqual(await host.unpacked(), ["v1"]);
 });
 
-testHost("a version is one archive, and perhaps .env", async (host) => {
+testHost("a version is refused unless it consists of one tar archive and an optional .env", async (host) => {
   const faults = [
     ["touch .env", /has no archive\. Add -file=app\.tar\.gz, or -keep-files/],
     ["touch a.tgz b.tar.xz", /several archives: a\.tgz, b\.tar\.xz\. .* With -keep-files, give it the name/],
@@ -276,7 +288,7 @@ testHost("a version is one archive, and perhaps .env", async (host) => {
   }
 });
 
-testHost("the failure of tar names its cause", async (host) => {
+testHost("if tar fails, the error gives the cause", async (host) => {
   const version = await host.pack("v1");
   const replace = (command) => host.sh(`${command} >${version.directory}/app.tar.gz`);
   await replace("{ printf 'PK\\003\\004'; yes | head -c 20000; }");
@@ -291,25 +303,28 @@ testHost("the failure of tar names its cause", async (host) => {
   );
 });
 
-testHost("an archive can have the files of a read-only directory at its end, as on macOS", async (host) => {
-  const version = await host.pack("v1", { edit: "mkdir a b && touch a/file && chmod 555 a" });
-  await host.sh(
-    `cd ${version.directory}/../source; tar -czf ../files/app.tar.gz --no-recursion a b a/file Procfile`,
-  );
-  // Root may write into any directory.
-  const asUser = Deno.uid() === 0 ? "setpriv --reuid=65534" : "";
-  await Deno.writeTextFile(
-    `${host.root}/tar`,
-    `#!/bin/sh\nchmod a+rwx . archive app; PATH=/usr/bin:/bin exec ${asUser} tar "$@"`,
-    {
-      mode: 0o755,
-    },
-  );
-  await host.deploy(version);
-  equal(await host.sh("stat -c %a current/app/a; ls current/app/a"), "555\nfile");
-});
+testHost(
+  "an archive unpacks even if the files of a read-only directory come late in it, as on macOS",
+  async (host) => {
+    const version = await host.pack("v1", { edit: "mkdir a b && touch a/file && chmod 555 a" });
+    await host.sh(
+      `cd ${version.directory}/../source; tar -czf ../files/app.tar.gz --no-recursion a b a/file Procfile`,
+    );
+    // Root may write into any directory.
+    const asUser = Deno.uid() === 0 ? "setpriv --reuid=65534" : "";
+    await Deno.writeTextFile(
+      `${host.root}/tar`,
+      `#!/bin/sh\nchmod a+rwx . archive app; PATH=/usr/bin:/bin exec ${asUser} tar "$@"`,
+      {
+        mode: 0o755,
+      },
+    );
+    await host.deploy(version);
+    equal(await host.sh("stat -c %a current/app/a; ls current/app/a"), "555\nfile");
+  },
+);
 
-testHost("the lines of a Procfile run with bash, and keep the echo of /bin/sh", async (host) => {
+testHost("Procfile commands run in bash, but echo behaves as it does in /bin/sh", async (host) => {
   const hidden = await host.pack("v1", { procfile: "web: x\nrelease: false &>/dev/null" });
   match(await host.refusal(hidden), /release failed with exit status 1\n$/);
   await host.deploy(
@@ -318,7 +333,7 @@ testHost("the lines of a Procfile run with bash, and keep the echo of /bin/sh", 
   equal(await host.runWeb(), await host.sh("echo a 'b\\tc'"));
 });
 
-testHost("a note names the lines of .env whose text may be meant as a variable", async (host) => {
+testHost("a note lists the lines of .env that seem to expect variable expansion", async (host) => {
   const notesOn = async (env, edit) =>
     (await host.deploy(await host.pack("v1", { env, procfile: "web: x\nworker: x", edit }))).slice(
       "installed v1".length,
@@ -336,7 +351,7 @@ testHost("a note names the lines of .env whose text may be meant as a variable",
   );
 });
 
-testHost("a version stays while a command has a lock on it", async (host) => {
+testHost("an old version is not deleted while a command holds a lock on it", async (host) => {
   await host.deploy(await host.pack("v1"));
   using directory = await Deno.open(`${host.root}/current`);
   await directory.lock();
@@ -347,7 +362,7 @@ testHost("a version stays while a command has a lock on it", async (host) => {
   deepEqual(await host.unpacked(), ["v3", "v4", "v5"]);
 });
 
-testHost("a line of the Procfile that this host does not run is noted once", async (host) => {
+testHost("a new Procfile process that this host does not run is mentioned once", async (host) => {
   const procfile = `${RECORDED}clock: true\n`;
   const v1 = await host.pack("v1", { procfile: `${RECORDED}elsewhere: true` });
   equal(await host.deploy(v1), "installed v1\n");

@@ -12,7 +12,7 @@ function explained(texts: string[], ageS = 1): string[] {
   );
 }
 
-Deno.test("explain shows one run of the present version: the one that has failed", () => {
+Deno.test("`explain` shows the output of one start of the current version, and prefers one that just failed", () => {
   deepEqual(explained([V1, "old", V2, "a", EXIT, V2, "b", EXIT]), [V2, "b", EXIT]);
   deepEqual(explained([V2, "error", EXIT, V2, "booting"]), [V2, "error", EXIT]);
   deepEqual(explained(["the end of a long trace", EXIT, V2]), ["the end of a long trace", EXIT]);
@@ -40,7 +40,7 @@ async function serve(request, messages, clock = { nowMs: () => 0 }) {
   return result;
 }
 
-Deno.test("the step logs reads only the units of its application, whatever the request is", async () => {
+Deno.test("the `logs` step reads only its own application's units, whatever the request contains", async () => {
   const { command } = await serve({ process: "", count: 1e9 }, []);
   match(command, /--lines=1000 _SYSTEMD_UNIT=shop-web\.service _SYSTEMD_UNIT=shop-worker\.service$/);
   deepEqual(await serve({ process: "x + _PID=1", count: 1 }, ["secret"]), {
@@ -49,7 +49,7 @@ Deno.test("the step logs reads only the units of its application, whatever the r
   });
 });
 
-Deno.test("the newest lines fit into the response to a query", async () => {
+Deno.test("a log that is too long for a query response is cut down to its newest lines", async () => {
   const messages = [...Array(500).fill("\u00e9".repeat(100)), "x".repeat(48_000), [0x1b, 0x41]];
   const { response } = await serve({ process: "web", count: 1_000 }, messages);
   const { lines, isCut } = JSON.parse(response);
@@ -58,7 +58,7 @@ Deno.test("the newest lines fit into the response to a query", async () => {
   deepEqual(lines.at(-1), { atUs: 501, process: "web", text: "\x1bA" });
 });
 
-Deno.test("excluded lines do not count, and their text reaches no shell", async () => {
+Deno.test("excluded lines do not count towards the line limit, and the -exclude text never reaches a shell", async () => {
   const colored = [...new TextEncoder().encode("GET \x1b[32m/health")];
   const messages = [
     "first",

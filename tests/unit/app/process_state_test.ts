@@ -21,7 +21,7 @@ function told(entries, records = {}, nowS = 101): string {
   return `${state}: ${text}`;
 }
 
-Deno.test("the state of a process tells how it has ended, and how often it has restarted", () => {
+Deno.test("the state of a process says how it exited, and how often it was restarted", () => {
   const first = `${AT}. It had not exited before`;
   equal(told([STARTED, exited("3"), failed("exit-code")]), `exited: exited with code 3 ${first}`);
   equal(told([STARTED, SUCCEEDED]), `exited: exited with code 0 ${first}`);
@@ -41,7 +41,7 @@ Deno.test("the state of a process tells how it has ended, and how often it has r
   }
 });
 
-Deno.test("a unit that survives kills for lack of memory names one only if it has ended the process", () => {
+Deno.test("an out-of-memory kill in a unit is reported only if it made the process exit", () => {
   const killed = { MESSAGE_ID: "fe6faa94e7774663a0da52717891d8ef" };
   const stateAfter = (...entries) => told(entries).replace(/ at .*/, "");
   const memory = "out-of-memory: was killed for lack of memory";
@@ -64,7 +64,7 @@ Deno.test("a unit that survives kills for lack of memory names one only if it ha
   equal(processFacts({ messages }, 91_000).state, "killed");
 });
 
-Deno.test("a stop or a start by somebody outdates the earlier ends of a process", () => {
+Deno.test("earlier exits of a process are no longer reported after a manual stop or start", () => {
   const crash = [exited("1"), failed("exit-code"), restarted("1"), STARTED];
   equal(told([...crash, STOPPING, exited("143"), SUCCEEDED, STOPPED]), `stopped: was stopped ${AT}`);
   equal(told([...crash, STOPPING], { startedAtMs: 50_000 }), `stopped: was stopped ${AT}`);
@@ -74,7 +74,7 @@ Deno.test("a stop or a start by somebody outdates the earlier ends of a process"
   );
 });
 
-Deno.test("a process without messages runs, is about to start, or was never started", () => {
+Deno.test("a process with no journal entries is reported as running, starting or never started", () => {
   equal(told([], { startedAtMs: 100_000 }, 9_000), `running: was started ${AT} and is running`);
   equal(told([], { writtenAtMs: 100_000 }), `running: was set up ${AT} and is starting`);
   equal(told([], { writtenAtMs: 100_000 }, 120), "stopped: has not been started");
@@ -82,7 +82,7 @@ Deno.test("a process without messages runs, is about to start, or was never star
   equal(told([STOPPED], { writtenAtMs: 99_000 }), `stopped: was stopped ${AT}`);
 });
 
-Deno.test("the line about a process can be read again, and stays in an excerpt", () => {
+Deno.test("a process's status line decodes to the same facts, and is kept in an excerpt", () => {
   const facts = { state: "out-of-memory", ageMs: 1_500, text: "was killed" };
   deepEqual(decodeProcessLine(encodeProcessLine(facts)), facts);
   equal(decodeProcessLine("serf: the process is fine [fine 1 ms]"), undefined);

@@ -52,7 +52,7 @@ Deno.test(".env can have CRLF, a byte order mark, or the UTF-16 of PowerShell", 
   deepEqual(Object.fromEntries(parseEnvFile(utf16)), VARIABLES);
 });
 
-Deno.test("a fault in .env names its line, and nothing that the line contains", () => {
+Deno.test("an error in .env gives the line number, but never the line's contents", () => {
   const faults = [
     ["hunter2", /expected NAME=VALUE/],
     ["a.b=hunter2", /expected NAME=VALUE/],
@@ -77,7 +77,7 @@ Deno.test("a fault in .env names its line, and nothing that the line contains", 
   throws(() => parseEnvFile(Uint8Array.of(...bytes("A=1\nB=caf"), 0xe9)), /line 2: not valid text/);
 });
 
-Deno.test("any text in single quotes arrives as it is", () => {
+Deno.test("any single-quoted value in .env is read unchanged", () => {
   const text = fc.string({ unit: fc.constantFrom(...'a #"`\\$=\n\tn\u00e9') });
   fc.assert(fc.property(text, text, (a, b) => deepEqual(variables(`A='${a}'\nB='${b}'\n`), { A: a, B: b })));
 });
@@ -95,7 +95,7 @@ Deno.test("a Procfile can have CRLF, a byte order mark and comments, and its com
   });
 });
 
-Deno.test("a fault in a Procfile names its line", () => {
+Deno.test("an error in a Procfile gives the line number", () => {
   for (const line of ["run it", "worker:", "../../x: run", ".env: run", "a b: run"]) {
     throws(() => commands(`web: a\n\n${line}\n`), {
       message: "Procfile, line 3: expected NAME: COMMAND on one line",

@@ -7,7 +7,7 @@ import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { equal, match } from "../../support/assert.ts";
 
 Deno.test({
-  name: "the check of a worker says why it fails, and follows no link",
+  name: "a worker's health check says why it fails, and does not follow symlinks",
   ignore: Deno.build.os !== "linux",
 }, async () => {
   const root = await Deno.makeTempDir();
@@ -45,7 +45,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a step that could not report its own end gets a last line",
+  name: "if a step is killed or crashes, a final line says so",
   ignore: Deno.build.os !== "linux",
 }, async () => {
   const script = scriptsOf(parseApp("shop", ["worker"]), "serf").get("ended");
@@ -57,7 +57,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "reach tells the listeners on loopback from the others",
+  name: "`reach` distinguishes loopback listeners from public ones",
   ignore: Deno.build.os !== "linux",
 }, async () => {
   const root = await Deno.makeTempDir();

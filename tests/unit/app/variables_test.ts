@@ -6,7 +6,7 @@ import { fc } from "../../support/property.ts";
 
 const parse = (text: string) => parseEnvFile(new TextEncoder().encode(text));
 
-Deno.test("the script of a version gives a .env file with the same variables as the one that was sent", () => {
+Deno.test("a .env file rebuilt from a version's script has the same variables as the original", () => {
   const parts = fc.constantFrom(
     "'",
     '"',

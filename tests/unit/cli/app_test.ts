@@ -18,7 +18,7 @@ async function dryRun(...args: string[]): Promise<Record<string, string>> {
   return Object.fromEntries(out.split(/^==> /m).slice(1).map((part) => part.split(" <==\n")));
 }
 
-Deno.test("serf app add names the fault of its arguments in one line", async () => {
+Deno.test("serf app add explains invalid arguments in one line", async () => {
   const faults = [
     [["shop"], /^List the processes/],
     [["../shop", "web"], /^Invalid application name/],
@@ -98,7 +98,7 @@ Deno.test("the handler of an application has no arguments, and only that applica
   match(files["/etc/systemd/system/shop-web.service"], /^Before=serf@eu\.service$/m);
 });
 
-Deno.test("a number that looks like a count of copies gets a note", async () => {
+Deno.test("serf app add prints a note if a port looks like a number of copies", async () => {
   const noteOn = async (process) => (await run(new FakeAgent(), "add", "-dry-run", "shop", process)).err;
   match(
     await noteOn("worker=2"),
@@ -107,7 +107,7 @@ Deno.test("a number that looks like a count of copies gets a note", async () => 
   for (const process of ["web=80", "web=8080", "web=2/health", "worker"]) equal(await noteOn(process), "");
 });
 
-Deno.test("the flags of serf app run end at the name of the application", () => {
+Deno.test("serf app run stops parsing its own flags at the application's name", () => {
   for (const foreign of [["-v"], ["--help"], ["ls", "-n", "--version", "--", "-h"], []]) {
     const expected = {
       name: "app",
@@ -143,7 +143,7 @@ function answering(...records: object[]): FakeAgent {
   return new FakeAgent(({ command }) => command === "query" ? { records: all } : undefined);
 }
 
-Deno.test("serf app logs merges the lines of all hosts by time, and names the gaps", async () => {
+Deno.test("serf app logs merges the lines of all hosts by time, and says which logs are missing or truncated", async () => {
   const agent = answering(
     { Type: "asked", Names: ["lb", "web1", "web2", "web3", "web4"] },
     { Type: "decline", From: "lb" },
@@ -167,7 +167,7 @@ Deno.test("serf app logs merges the lines of all hosts by time, and names the ga
   ]);
 });
 
-Deno.test("serf app logs passes on -node and the process, and fails if nobody has them", async () => {
+Deno.test("serf app logs sends -node and the process name with its query, and fails if no host matches", async () => {
   const agent = answering(response("web1", []));
   const { code, out } = await run(agent, "logs", "-node=web1", "shop", "wroker");
   deepEqual([code, out], [1, "None of the hosts that responded runs wroker. They run web and worker\n"]);

@@ -41,7 +41,7 @@ const ACCEPTED: readonly (readonly [args: string[], payload: string])[] = [
   [["event", "deploy", "--dryrun"], "--dryrun"],
 ];
 
-Deno.test("a mistake in a deployment is refused in one line, before the agent is asked", async () => {
+Deno.test("a mistake in a deployment command is rejected in one line, before any request is sent", async () => {
   for (const [args, reason] of REFUSED) {
     const { fake, requests } = new FakeAgent(() => ({ error: "the agent was asked", close: true }));
     deepEqual([await runCli(args, fake.platform), requests], [1, []], args.join(" "));
@@ -50,7 +50,7 @@ Deno.test("a mistake in a deployment is refused in one line, before the agent is
   }
 });
 
-Deno.test("what only resembles a mistake reaches the agent", async () => {
+Deno.test("a valid command that only resembles a mistake is sent to the agent", async () => {
   for (const [args, payload] of ACCEPTED) {
     const agent = new FakeAgent(({ command }) => command === args[0] ? { close: true } : undefined);
     await runCli(args, agent.fake.platform);

@@ -37,7 +37,7 @@ Deno.test("The cause of a failure survives a restart, and is not in the file tha
   equal(causeOf(open(deployed, extra).of("deploy").runs[0]), "ended");
 });
 
-Deno.test("Files have the names of fields that released versions read", async () => {
+Deno.test("Records are saved with the field names that released versions read", async () => {
   const [deployed, extra] = [new SimDisk(), new SimDisk()];
   const records = open(deployed, extra);
   const revision = { stamp: 5, log: 1, number: 0 };
@@ -51,7 +51,7 @@ Deno.test("Files have the names of fields that released versions read", async ()
   deepEqual(open(deployed, extra).of("deploy"), records.of("deploy"));
 });
 
-Deno.test("The new fields of a run end with that run", () => {
+Deno.test("A run's fields in SNAPSHOT.extra are deleted along with the run", () => {
   const extra = new SimDisk();
   const records = open(new SimDisk(), extra);
   for (let i = 0; i < 30; i++) failOnce(records, "killed");
@@ -61,7 +61,7 @@ Deno.test("The new fields of a run end with that run", () => {
   equal(keys(), 0);
 });
 
-Deno.test("A record with an unknown or a missing field is read", async () => {
+Deno.test("A record can be read even if it has unknown or missing fields", async () => {
   const deployed = new SimDisk();
   const records = open(deployed, new SimDisk());
   failOnce(records, "other");
@@ -76,7 +76,7 @@ Deno.test("A record with an unknown or a missing field is read", async () => {
   deepEqual([reopened.isFirstStart, reopened.of("deploy").runs.map(({ retries }) => retries)], [false, [0]]);
 });
 
-Deno.test("The texts of released versions have their causes", () => {
+Deno.test("causeOf() derives the cause from the failure messages of released versions", () => {
   const texts = {
     ended: "the agent has ended during the run",
     away: "it has not returned from its restart within 10m0s",
@@ -88,7 +88,7 @@ Deno.test("The texts of released versions have their causes", () => {
   deepEqual(Object.values(texts).map((failure) => causeOf({ failure })), Object.keys(texts));
 });
 
-Deno.test("The capability of a version without a number follows from its answer", () => {
+Deno.test("capabilityOf() infers an older agent's capability from the fields in its answer", () => {
   const answers = [{ id: 0 }, { isKnown: false }, {}, { id: 7 }, { tags: {} }, { deployed: [] }, {
     id: 7,
     capability: 9,
@@ -106,7 +106,7 @@ Deno.test("The command refuses an option that the leader would ignore, unless it
   checkOptions({ skipCurrent: true }, 2);
 });
 
-Deno.test("0 means the default for the two time limits, and the help says so for those only", async () => {
+Deno.test("0 means the default for -check-timeout and -restart-timeout, and the help says so for no other flag", async () => {
   const request = { name: "a", payload: null, filterNodes: [], filterTags: new Map() };
   const zero = settingsOf({ ...request, restartTimeout: "0s", checkTimeout: 0, minHealthy: "auto" });
   deepEqual([zero, settingsOf({ ...request, observe: "0s" }).observeMs], [settingsOf(request), 0]);
@@ -122,7 +122,7 @@ Deno.test("0 means the default for the two time limits, and the help says so for
   ok(flags.some((text) => text.startsWith("-min-healthy=auto")));
 });
 
-Deno.test("A line of progress that is too long keeps the cause at its end", () => {
+Deno.test("A shortened progress line keeps the cause at its end", () => {
   const failure =
     "the check 'web' fails: Get http://127.0.0.1:8080/health: dial tcp 127.0.0.1:8080: connect: connection refused";
   const text = progressText(0, 3, [{
@@ -136,7 +136,7 @@ Deno.test("A line of progress that is too long keeps the cause at its end", () =
   ok(text.length < 80, text);
 });
 
-Deno.test("A failure has its own age, and only a catch-up that has succeeded has caught up", () => {
+Deno.test("A failed run shows the time since its failure, and only a successful catch-up is shown as 'caught up'", () => {
   const run = { way: "catch-up", by: "", from: "", failure: "", ageMs: 63_000 };
   deepEqual(
     [{ state: "ok" }, { state: "running" }, { state: "failed", failedAgeMs: 0 }].map((more) =>

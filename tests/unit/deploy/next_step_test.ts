@@ -186,7 +186,7 @@ const VERDICTS = [
 ];
 
 for (const [host, seen, hidden, status] of VERDICTS) {
-  Deno.test(`verdictOf(): ${host}, seen for ${seen} s and hidden for ${hidden} s: ${status}`, () => {
+  Deno.test(`observationResult(): ${host}, seen for ${seen} s and hidden for ${hidden} s: ${status}`, () => {
     const observation = { seenMs: seen * 1_000, hiddenMs: hidden * 1_000 };
     equal(
       observationResult(hostOf(host), observation, { observeMs: 10_000, waitMs: 60_000 })?.status,

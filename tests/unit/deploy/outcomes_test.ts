@@ -56,17 +56,18 @@ const CASES = [
   ["an unfinished rollback that has stopped two releases", { hosts: { a: "v1@10:led v2@20:marked:led" }, known: "v3@25:led", outcomes: [{ kind: "rollback", mark: { versions: ["v2", "v3"].map(identity), since: at(20), until: at(30) } }] }, "a v1"],
   ["a release that no host has begun, while a host is away", { ...NOT_BEGUN, absent: ["b"], outcomes: [ended("not-begun", "v3", 30)] }, "No host has started deploying the last release, v3"],
   ["a release that no host has begun, and a rollback in staging", { ...NOT_BEGUN, outcomes: [ended("not-begun", "v3", 30), takenBack("v3", 30, 40, ["s"])] }, "No host has started deploying the last release, v3"],
-  ["a rollback of so many hosts that each knows only of itself", { hosts: { a: [THREE.a, { outcomes: [takenBack("v2", 20, 30, ["a"])] }] }, outcomes: [takenBack("v2", 20, 30, [])] }, "a would go back to v2, which was rolled back earlier"],
+  ["a rollback so large that each host recorded only its own name", { hosts: { a: [THREE.a, { outcomes: [takenBack("v2", 20, 30, ["a"])] }] }, outcomes: [takenBack("v2", 20, 30, [])] }, "a would go back to v2, which was rolled back earlier"],
   ["a release that only an absent host has", { ...NOT_BEGUN, absent: ["b"], outcomes: [ended("failed", "v3", 30)] }, ""],
   ["a release that no host has any more", { ...NOT_BEGUN, outcomes: [ended("failed", "v3", 30)] }, "No host has the last release, v3"],
-  ["a host that does not answer", { hosts: { a: "v2@20:led" }, unanswered: ["b"] }, "No target that answered had a good version before v2"],
+  ["a host fails to answer", { hosts: { a: "v2@20:led" }, unanswered: ["b"] }, "No target that answered had a good version before v2"],
 ];
 
 for (const [title, given, expected] of CASES) {
-  Deno.test(`The guard of a rollback after ${title}`, () => equal(decide(given), expected));
+  Deno.test(`A rollback is correctly allowed or refused after ${title}`, () =>
+    equal(decide(given), expected));
 }
 
-Deno.test("The advice names versions that have worked, are not given up, and are older than what runs", () => {
+Deno.test("earlierVersions() lists the versions that worked, are not marked bad, and are older than the running one", () => {
   const history = historyOf({
     hosts: { a: "v0@5:led v1@10:failed:led v2@20:led v3@30:led v4@40:led", b: "v0@5:led v3@30:led" },
     known: "v5@50:led",
@@ -75,7 +76,7 @@ Deno.test("The advice names versions that have worked, are not given up, and are
   deepEqual(earlierVersions(history).map(text), ["v3", "v0"]);
 });
 
-Deno.test("Repeats, successes and staging do not push out the outcome of a bad version, and it survives a restart", () => {
+Deno.test("A bad version's outcome survives a restart, and many repeated rollbacks, successes and staging failures", () => {
   const extras = new ExtraFile(undefined, new SimClock(), { log() {} });
   const log = new ReleaseLog(extras, false);
   log.addOutcome("deploy", ended("failed", "bad", 10), "a");

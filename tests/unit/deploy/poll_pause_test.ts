@@ -9,12 +9,12 @@ function follow(totalMs: number, shareAt: (part: number) => number) {
   return { polls, lateMs: nowMs - totalMs };
 }
 
-Deno.test("the leader polls a long transfer about once in a second", () => {
+Deno.test("the leader polls a long transfer about once a second", () => {
   ok(follow(8_000, (part) => part).polls <= 25);
   ok(follow(100_000, (part) => part).polls <= 120);
 });
 
-Deno.test("the leader soon sees the end of a transfer, also of one that gains speed or has only one piece", () => {
+Deno.test("the leader soon sees the end of a transfer, even if it speeds up or has only one piece", () => {
   for (const shareAt of [(part: number) => part, (part: number) => part ** 2, () => 0]) {
     for (let totalMs = 10; totalMs < 100_000; totalMs *= 1.3) {
       ok(
@@ -31,6 +31,6 @@ Deno.test("the leader sees the end of a steady transfer within 20 ms", () => {
   }
 });
 
-Deno.test("the leader polls about four times in a second while the last piece does not come", () => {
+Deno.test("the leader polls about four times a second while the last piece is overdue", () => {
   ok(follow(60_000, () => 0.999).polls <= 270);
 });

@@ -38,7 +38,7 @@ Deno.test("Records stay below 8 MiB and 4 096 names, and keep the last run of a 
   deepEqual([records.all.length, records.of("kept").runs.length], [4_096, 1]);
 });
 
-Deno.test("A damaged line loses only itself", () => {
+Deno.test("A damaged line in the records file does not affect the other lines", () => {
   const disk = new SimDisk();
   const records = open(disk);
   for (const name of ["one", "two", "three"]) add(records, name);
@@ -49,7 +49,7 @@ Deno.test("A damaged line loses only itself", () => {
   match(`${lines}`, /is damaged/);
 });
 
-Deno.test("A renamed host keeps its runs but has not served, and a new one from an image keeps nothing", () => {
+Deno.test("A renamed host keeps its runs but counts as never having served, and a host cloned from an image keeps nothing", () => {
   const disk = new SimDisk();
   const first = open(disk, "a", true);
   add(first, "deploy");
@@ -61,7 +61,7 @@ Deno.test("A renamed host keeps its runs but has not served, and a new one from 
   deepEqual(stateOf(open(new SimDisk(), "upgraded")), [0, true]);
 });
 
-Deno.test("The output of a run has its first and last 4 KiB, without the arguments of the command", () => {
+Deno.test("A run records the first and last 4 KiB of its output, with the command's arguments hidden", () => {
   const output = new RunOutput();
   for (const text of ["with hunter2\n", "a".repeat(9_983), "\nend"]) {
     output.write(bytesOf(text), "deploy -p hunter2");
@@ -77,7 +77,7 @@ Deno.test("A version is the payload if that is short and printable, and otherwis
   }
 });
 
-Deno.test("Without an id of the boot, the uptime tells a reboot", () => {
+Deno.test("Without a boot ID, a reboot is detected from the uptime", () => {
   const before = { id: "", uptimeMs: 20_000, atMs: 0 };
   const after = (uptimeMs) => hasBooted(before, { id: "", uptimeMs, atMs: 60_000 });
   deepEqual([after(10_000), after(40_000), after(80_000)], [true, true, false]);
@@ -102,7 +102,7 @@ function withExtras(disk = new SimDisk(), extraDisk = new SimDisk()) {
   return { records, run, reopen };
 }
 
-Deno.test("Repeats and failures push out neither the good versions nor the last release, also over a restart", () => {
+Deno.test("The records keep the good versions and the last release despite many repairs, failures and a restart", () => {
   const { records, run, reopen } = withExtras();
   for (const version of ["v0", "bad", "v1"]) run(version, "release");
   const until = { stamp: 3, log: 0, number: 0 };

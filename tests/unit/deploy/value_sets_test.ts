@@ -6,7 +6,7 @@ import { deepEqual, equal } from "../../support/assert.ts";
 const REVISION = { stamp: 1, log: 1, number: 0 };
 const SET = { id: "0123abcd", files: [{ name: "app", bytes: 1 }], digest: "0".repeat(64) };
 
-Deno.test("the sets of names without a retained value do not pile up, and that of a retained one stays", () => {
+Deno.test("ValueSets keeps at most 512 entries, and never drops the file set of a retained value", () => {
   const extras = new ExtraFile(undefined, new SimClock(), { log() {} });
   const open = () => new ValueSets(extras, (name) => name === "deploy" ? REVISION : undefined);
   const sets = open();

@@ -67,11 +67,22 @@ const CATCH_UP = runRequest("catch-up", 2);
 const VERDICTS: readonly (readonly [string, RunRequest, Partial<DeploymentState>, string, EventHandler?])[] =
   [
     ["a rollout after a newer run", runRequest("rollout", 3), ran(4), "skip"],
-    ["a rollout beside a newer one", runRequest("rollout", 3), { openRevisions: [revisionAt(4)] }, "skip"],
+    [
+      "a rollout while a newer one is running",
+      runRequest("rollout", 3),
+      { openRevisions: [revisionAt(4)] },
+      "skip",
+    ],
     ["a rollout before the values are known", runRequest("rollout", 3), { knowsValues: false }, "run"],
     ["an event that does not coalesce", runRequest("event", 0), ran(4), "run"],
     ["an event before the values are known", runRequest("event", 3), { knowsValues: false }, "wait"],
-    ["the same without `retained`", runRequest("event", 3), { knowsValues: false }, "run", PLAIN],
+    [
+      "an event before the values are known, without `retained`",
+      runRequest("event", 3),
+      { knowsValues: false },
+      "run",
+      PLAIN,
+    ],
     ["a catch-up with a replaced value", runRequest("catch-up", 1), {}, "skip"],
     [
       "an old event from before a restart",
@@ -80,7 +91,12 @@ const VERDICTS: readonly (readonly [string, RunRequest, Partial<DeploymentState>
       "run",
       PLAIN,
     ],
-    ["the same with `retained`", runRequest("event", 3, { isRestored: true }), ran(4), "skip"],
+    [
+      "an old event from before a restart, with `retained`",
+      runRequest("event", 3, { isRestored: true }),
+      ran(4),
+      "skip",
+    ],
     ["an event that is older than the value", runRequest("event", 1), {}, "skip"],
     [
       "an event arrives while a catch-up runs the same version",
@@ -101,7 +117,7 @@ const VERDICTS: readonly (readonly [string, RunRequest, Partial<DeploymentState>
     ["a catch-up after a failed rollout", CATCH_UP, ran(2, { state: "failed" }), "skip"],
     ["a failed catch-up", CATCH_UP, failed(0), "run"],
     ["a catch-up that has used up `retries`", CATCH_UP, failed(10), "skip"],
-    ["a catch-up beside an event", CATCH_UP, { hasEvents: true }, "wait"],
+    ["a catch-up while an event is pending", CATCH_UP, { hasEvents: true }, "wait"],
     ["a catch-up on a host that is behind", CATCH_UP, ran(1), "run"],
   ];
 
@@ -121,7 +137,7 @@ Deno.test("runVerdict() doubles the pause between attempts up to 5 minutes, and 
   deepEqual(verdict(9, -3_600_000), { action: "run" });
 });
 
-Deno.test("holdOf() keeps only a new host out after a failure", () => {
+Deno.test("holdOf() keeps a host out of DNS after a failed catch-up only if the host is new", () => {
   /** The holds of a host that serves, of one that boots, and of a new one. */
   const holds = (more: Partial<DeploymentState>) => [
     holdOf([RETAINED], { ...USUAL, ...more }, false),
@@ -134,7 +150,7 @@ Deno.test("holdOf() keeps only a new host out after a failure", () => {
   deepEqual(holds({ ...failed(0), value: undefined }), ["none", "none", "none"]);
 });
 
-Deno.test("the note for version 1.3.0 does not go back when an old event runs after a restart", () => {
+Deno.test("the revision saved for 1.3.0 agents does not decrease when an old event runs after a restart", () => {
   const { record } = ran(4);
   const runs = [...record.runs, ...ran(3, { id: 2, way: "event" }).record.runs];
   deepEqual(noteOf({ ...record, runs })!.all, revisionAt(4));

@@ -34,7 +34,7 @@ function listOf(...events: readonly SourceEvent[]): readonly Activity[] {
   );
 }
 
-Deno.test("withActivity() joins equal changes of a few seconds, and no others", () => {
+Deno.test("withActivity() merges only changes of the same kind that are a few seconds apart", () => {
   const list = listOf(
     changeOf("member-join", 0, "a", "b"),
     changeOf("member-join", 4000, "c"),
@@ -63,7 +63,7 @@ Deno.test("activityOf() shows the length of a payload that is not text", () => {
   equal(activityOf(messageOf("deploy", 0, btoa("\xff\xfe")), 1).payload, "2 bytes");
 });
 
-Deno.test("rememberedActivities() begins with the last change", () => {
+Deno.test("rememberedActivities() lists the newest change first", () => {
   const [last, before] = rememberedActivities(members);
   deepEqual([last!.kind, last!.names, before!.kind, before!.names], [
     "join",
@@ -84,7 +84,7 @@ Deno.test("historyOf() has the member's suspicions, failures and changes, each o
   ]);
 });
 
-Deno.test("an event adds no second entry for a change that a history has just told, but for the next change", () => {
+Deno.test("withReceived() ignores a change that the history already shows, but adds the next one", () => {
   const told = listOf(changeOf("member-failed", 1_000, "a"), messageOf("deploy", 1_500));
   const receive = (list: readonly Activity[], event: SourceEvent) => withReceived(list, activityOf(event, 9));
   const kinds = (list: readonly Activity[]) => list.map(({ kind }) => kind).join();

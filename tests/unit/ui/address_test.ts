@@ -2,7 +2,7 @@ import { mock } from "node:test";
 import { AddressWriter, hashOf, viewOf } from "../../../lib/ui/address.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
-Deno.test("an address gives the view again from which it was made", () => {
+Deno.test("a view can be restored from its URL", () => {
   for (
     const view of [
       { member: "", status: "", search: "" },
@@ -13,11 +13,11 @@ Deno.test("an address gives the view again from which it was made", () => {
   equal(hashOf({ member: "web-3", status: "failed", search: "" }), "#member=web-3&status=failed");
 });
 
-Deno.test("an address with unknown fields or a wrong status shows everything", () => {
+Deno.test("a URL with unknown fields or an invalid status shows everything", () => {
   deepEqual(viewOf("#status=constructor&x=1&%ff"), { member: "", status: "", search: "" });
 });
 
-Deno.test("an arrow key that is held down changes the address twice, because browsers refuse many changes", () => {
+Deno.test("holding down an arrow key updates the URL only twice, because browsers limit the rate of updates", () => {
   const changes: string[] = [];
   const note = (method: string) => (_data: unknown, _unused: string, url: string) =>
     changes.push(`${method} ${url}`);

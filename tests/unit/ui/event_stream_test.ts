@@ -1,7 +1,7 @@
 import { readEvents } from "../../../lib/ui/event_stream.ts";
 import { deepEqual } from "../../support/assert.ts";
 
-Deno.test("readEvents() finds events in a stream that is cut anywhere", async () => {
+Deno.test("readEvents() parses events however the stream is split into chunks", async () => {
   const text =
     ': hello\n\nevent: user\ndata: {"name":"Z\u00fcrich"}\n\ndata: a\ndata: b\n\nevent: unfinished\n';
   const bytes = new TextEncoder().encode(text);
@@ -16,7 +16,7 @@ Deno.test("readEvents() finds events in a stream that is cut anywhere", async ()
   }
 });
 
-Deno.test("readEvents() reports every sign of life, also a comment", async () => {
+Deno.test("readEvents() reports even a comment as a sign of life", async () => {
   let heard = 0;
   const body = ReadableStream.from([":\n\n", ":\n\n"].map((text) => new TextEncoder().encode(text)));
   deepEqual(await Array.fromAsync(readEvents(body, () => heard++)), []);

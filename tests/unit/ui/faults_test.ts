@@ -12,7 +12,7 @@ const finding = (code: string, members: string[], error: string) => ({
 const codesOf = (...findings) =>
   faultsOf(findings).groups.map((group) => group.map(({ code }) => code).join(" "));
 
-Deno.test("a finding joins a failed run only if it has its error and its hosts", () => {
+Deno.test("a finding is grouped with a failed run only if they have the same error and hosts", () => {
   const run = (member: string) => finding("retained-failed", [member], "the check 'web' fails: refused");
   const down = finding("service-down", ["a", "b"], "refused");
   deepEqual(codesOf(finding("check-failing", ["a"], "refused"), run("a")), ["retained-failed check-failing"]);

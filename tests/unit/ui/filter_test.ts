@@ -8,7 +8,7 @@ import { deepEqual, equal } from "../../support/assert.ts";
 const { members } = exampleCluster(12, 1e12).report;
 const names = (found: readonly MemberReport[]) => found.map(({ name }) => name);
 
-Deno.test("filterMembers() finds parts of names, addresses and tags' values, and whole tags", () => {
+Deno.test("filterMembers() matches part of a name, address or tag value, or a whole tag", () => {
   const search = (text: string) => names(filterMembers(members, text, ""));
   deepEqual(search("DB-fra"), ["db-fra-07"]);
   deepEqual(search("10.2.0.7"), ["web-nyc-08"]);
@@ -18,7 +18,7 @@ Deno.test("filterMembers() finds parts of names, addresses and tags' values, and
   deepEqual(search("nothing"), []);
 });
 
-Deno.test("filterMembers() takes a blank in quotation marks as a part of the word", () => {
+Deno.test("filterMembers() treats a quoted space as part of the search term", () => {
   const member = { ...members[0]!, tags: { site: "New York" } };
   equal(filterMembers([member], 'site="New York"', "").length, 1);
   equal(filterMembers([member], "site=New York", "").length, 0);

@@ -1,7 +1,7 @@
 import { ageText, countText, NONE, roundTripText, shortDuration, shortName } from "../../../lib/ui/format.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
-Deno.test("durations and counts are short", () => {
+Deno.test("durations and counts are formatted compactly", () => {
   const seconds = [-1, 59, 60, 3599, 3600, 47.9 * 3600, 48 * 3600];
   deepEqual(seconds.map((s) => shortDuration(1000 * s)), [
     "0 s",

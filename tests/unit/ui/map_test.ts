@@ -14,12 +14,12 @@ Deno.test("project() keeps the distances of points that lie in one plane", () =>
   );
 });
 
-Deno.test("project() takes no, one and equal vectors", () => {
+Deno.test("project() accepts an empty list, and identical vectors", () => {
   deepEqual(project([]), []);
   deepEqual(project([[1, 2], [1, 2]]), [{ x: 0, y: 0 }, { x: 0, y: 0 }]);
 });
 
-Deno.test("findSites() finds the sites, names them by their tags, and tells outliers", () => {
+Deno.test("findSites() finds the sites, labels them by their tags, and identifies outliers", () => {
   const { coordinates, report } = exampleCluster(300, 1e12);
   const members = new Map(report.members.map((member) => [member.name, member]));
   const { sites, outliers } = findSites(coordinates, members);
@@ -29,7 +29,7 @@ Deno.test("findSites() finds the sites, names them by their tags, and tells outl
   equal(Math.round(siteDistanceMs(site("dc=fra"), site("dc=sgp")) / 10), 16);
 });
 
-Deno.test("settledCoordinates() has none while most members are still measuring", () => {
+Deno.test("settledCoordinates() returns nothing while most members are still measuring", () => {
   const withErrors = (...errors: number[]) =>
     errors.map((error) => ({ name: "", vec: [0], height: 0, adjustment: 0, error }));
   equal(settledCoordinates(withErrors(1.5, 1.5, 0.2)).length, 0);

@@ -24,7 +24,7 @@ function told(list: readonly Activity[], history: ClusterHistory): readonly Acti
   return withHistory(list, history, "a", () => ++id);
 }
 
-Deno.test("withHistory() has every failure, not only each member's last change", () => {
+Deno.test("withHistory() lists every failure, not only each member's last change", () => {
   const incidents = Array.from({ length: 25 }, (_, index) => [
     incident(51 - 2 * index, "failed", "b"),
     incident(50 - 2 * index, "returned", "b"),
@@ -53,13 +53,13 @@ Deno.test("withHistory() keeps events, changed tags, and changes outside of the 
   ]);
 });
 
-Deno.test("withHistory() shows a change once that the page hears of just after the history was written", () => {
+Deno.test("withHistory() does not duplicate a change that reaches the page just after the history was written", () => {
   const list = [entry("join", -0.02), entry("fail", -0.02)];
   const kinds = told(list, historyOf([incident(0.01, "failed", "x")])).map(({ kind }) => kind);
   deepEqual(kinds, ["join", "fail"]);
 });
 
-Deno.test("withHistory() tells in a sentence what only one of several members saw, unless it is too new", () => {
+Deno.test("withHistory() says so if only one of several members saw a change, unless the change is very recent", () => {
   const [newest, older, ...rest] = told(
     [],
     historyOf([
@@ -87,7 +87,7 @@ Deno.test("withHistory() shows the user events from before the page was opened, 
   deepEqual(counts(told(list, history)), counts(list));
 });
 
-Deno.test("withHistory() shows a failed reload, and a split in place of its failures", () => {
+Deno.test("withHistory() shows a failed reload, and shows a partition instead of the failures that it caused", () => {
   const history = historyOf([
     { ...incident(9, "failed", "b"), isFromSplit: true },
     { ...incident(5, "reload-failed", "", ["a"]), detail: "a.json:3: Did you mean x?", witnesses: 1 },

@@ -243,7 +243,7 @@ Deno.test("isPrivate(), isForwardable() and isLinkLocal() agree with the address
   }
 });
 
-Deno.test("resolveAdvertised() takes the port of -bind if the agent listens at the address, and no port is given", async () => {
+Deno.test("resolveAdvertised() defaults to the -bind port if the agent listens on the advertised address", async () => {
   const platform = new FakePlatform({
     interfaces: [at("eth0", "10.0.0.9", 8), at("eth0", "fd00::2", 64)],
     hosts: { mine: ["10.0.0.9"], router: ["8.8.8.8"] },

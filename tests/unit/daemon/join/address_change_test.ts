@@ -28,7 +28,7 @@ async function threeAgents(flags: CommandLine = {}) {
 }
 
 for (const flags of [{}, { interfaceName: "eth0" }]) {
-  Deno.test(`an agent with ${JSON.stringify(flags)} moves when DHCP has changed its address, also twice`, async () => {
+  Deno.test(`an agent with ${JSON.stringify(flags)} advertises the new address each time DHCP changes it`, async () => {
     const { site, a, c, views, advertised } = await threeAgents(flags);
     c.host.addresses.push(BRIDGE);
     for (const ip of ["10.1.0.77", "10.1.0.78"]) {
@@ -79,7 +79,7 @@ Deno.test("an agent without a network does not move to a bridge, IPv6 or a publi
 });
 
 for (const flags of [{ advertise: OLD }, { bind: OLD }]) {
-  Deno.test(`an agent with ${JSON.stringify(flags)} keeps that address`, async () => {
+  Deno.test(`an agent with ${JSON.stringify(flags)} keeps advertising that address after the host loses it`, async () => {
     const { site, c, advertised } = await threeAgents(flags);
     c.host.renumber("10.1.0.77", PEERS);
     await site.run(30);
@@ -88,7 +88,7 @@ for (const flags of [{ advertise: OLD }, { bind: OLD }]) {
   });
 }
 
-Deno.test("a member of the library moves too, and its property `host` follows", async () => {
+Deno.test("a library member moves to its host's new address, and updates its `host` property", async () => {
   const { site, views } = await withPeers();
   const { member, host } = await site.member("c", OLD, { join: PEERS });
   host.renumber("10.1.0.77", PEERS);

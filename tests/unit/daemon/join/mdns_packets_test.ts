@@ -119,7 +119,7 @@ Deno.test("mDNS: the names of nodes and hosts are shortened to fit into DNS; a c
   }));
 });
 
-Deno.test("mDNS: a node is discovered even if its name ends with a line end", () => {
+Deno.test("mDNS: a node is discovered even if its name ends with a newline", () => {
   for (const nodeName of ["a\n", "\r", "\u2028", "\u2029"]) {
     const packet = answersTo(encodeQuestion(SERVICE), { ...OWN, nodeName })[0]!;
     deepEqual(endpointsIn(packet, SERVICE), ["10.0.0.1:7946"]);

@@ -326,7 +326,7 @@ Deno.test("Mdns does not retry an address while its join is running", async () =
   }
 });
 
-Deno.test("without keep_joining, Mdns joins a new address, but repeats it only while alone", async () => {
+Deno.test("without keep_joining, Mdns tries a new address once, and retries it only while the agent is alone", async () => {
   const network = await started({ keepJoining: false });
   network.join = () => TIMEOUT;
   network.serf.memberlist.aliveCount = 2;

@@ -40,7 +40,7 @@ function pingsSent(world: World): number {
   return world.takeMessages().filter(({ ping, to }) => ping?.node === "other" && to === OLD_ADDRESS).length;
 }
 
-Deno.test("address claim: if nobody answers at the old address for two probe timeouts, the node has moved there", () => {
+Deno.test("address claim: a move is accepted if the old address does not answer for two probe timeouts", () => {
   const world = createWorld();
   world.receive(claim());
   world.runFor(999);
@@ -81,7 +81,7 @@ Deno.test("address claim: one probe timeout is enough if the node is dead, or if
   }
 });
 
-Deno.test("address claim: any answer from the old address makes it a conflict: to the last ping, to another member, or over TCP", () => {
+Deno.test("address claim: it is a name conflict if the old address answers directly, through another member, or over TCP", () => {
   const answers: ((world: World, seqNo: number) => void)[] = [
     (world, seqNo) => world.receive(ack(seqNo)),
     (world, seqNo) => world.receive(ack(seqNo), "127.0.0.11"),
@@ -100,7 +100,7 @@ Deno.test("address claim: any answer from the old address makes it a conflict: t
   }
 });
 
-Deno.test("address claim: a flood of forged claims causes one check of an address in three seconds", () => {
+Deno.test("address claim: a flood of forged claims causes only one check of an address every three seconds", () => {
   const world = createWorld();
   world.transport.onSent = (packet) => world.answer(packet);
   for (let i = 0; i < 600; i++) {
@@ -155,7 +155,7 @@ function claimReceivers(world: World): string[] {
 }
 
 // HashiCorp's agent starts a vote for each copy. Of two simultaneous votes, it can lose one without any response.
-Deno.test("address claim: gossip takes the claim to the other members at once, and never to the known address", () => {
+Deno.test("address claim: a claim is gossiped to the other members at once, but never to the old address", () => {
   const world = createWorld();
   const receivers = new Set<string>();
   for (let i = 0; i < 30; i++) {
@@ -184,7 +184,7 @@ Deno.test("address claim: pings to the only other member do not carry the claim,
   deepEqual(claimReceivers(world), []);
 });
 
-Deno.test("address claim: if nobody answers where the local node should be, it overrules the claim, without a conflict", () => {
+Deno.test("address claim: the local node refutes a claim to its name, without reporting a conflict, if the claimed address does not answer", () => {
   const world = createWorld();
   world.receive(alive({ node: "me", addr: NEW, incarnation: 7 }));
   world.runFor(1_000);
@@ -195,7 +195,7 @@ Deno.test("address claim: if nobody answers where the local node should be, it o
   equal(world.memberlist.local.incarnation, 8);
 });
 
-Deno.test("checkNamesake() tells whether another node has the local name, after the packet with its ack was handled", () => {
+Deno.test("checkNamesake() reports a node with the local name only after the whole packet with its ack is handled", () => {
   const world = createWorld();
   const results: boolean[] = [];
   const address = Address.fromBytes(NEW, 7946)!;
@@ -221,7 +221,7 @@ Deno.test("checkNamesake(): if no node answers, the local node announces itself 
   equal(world.memberlist.local.incarnation, 2);
 });
 
-Deno.test("address claim: a second claim with the same incarnation is told to raise it, unless it only repeats the first", () => {
+Deno.test("address claim: a second address that claims the same incarnation is told to raise it, but a repeated claim is not", () => {
   const world = createWorld();
   world.receive(claim(6));
   world.takeMessages();
@@ -326,7 +326,7 @@ Deno.test("moveTo(): the agent catches up once, and repeats its address every 5 
   equal(pushPulls.length, 1);
 });
 
-Deno.test("moveTo(): leave() and stop() end the repetition of the new address", () => {
+Deno.test("moveTo(): the agent stops announcing its new address after leave() or stop()", () => {
   const { world } = moved();
   world.memberlist.leave(1_000, () => {});
   equal(world.gossipAbout("me", 10_000).some(({ alive }) => alive !== undefined), false);

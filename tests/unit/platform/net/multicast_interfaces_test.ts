@@ -163,7 +163,7 @@ Deno.test("multicast: a query leaves each interface once per family, from its fi
 });
 
 for (const remaining of [[], ["fd00::1"]]) {
-  Deno.test(`multicast: an interface answers at once after a poll at which it had only [${remaining}]`, async () => {
+  Deno.test(`multicast: an interface answers as soon as its addresses return, after polls at which it had only [${remaining}]`, async () => {
     const { host, eth0 } = withEth0();
     await host.open();
     eth0.addresses = remaining;
