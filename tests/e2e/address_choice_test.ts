@@ -21,7 +21,8 @@ async function advertisedBy(hosts: BridgedHosts, host: string, command: string) 
 }
 
 Deno.test({
-  name: "e2e: an address with a label belongs to its device, but a member keeps the address in its snapshot",
+  name:
+    "e2e: an agent chooses a labeled address on the default route's interface, unless its snapshot has another usable address",
   ignore: OURS === undefined || THEIRS === undefined || !CAN_SANDBOX,
   async fn() {
     await using sandbox = await Sandbox.create(OURS!);
@@ -44,7 +45,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "e2e: `serf init -join` advertises the address from which it has reached the cluster",
+  name: "e2e: `serf init -join` advertises the address from which it reached the cluster",
   ignore: OURS === undefined || !CAN_SANDBOX,
   async fn() {
     await using sandbox = await Sandbox.create(OURS!);
@@ -73,7 +74,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "e2e: the library's ports for Node.js list an address with a label under its device",
+  name: "e2e: on the Node.js platform, interfaceAddresses() lists a labeled address under its interface",
   ignore: !CAN_SANDBOX,
   async fn() {
     const program = `import { interfaceAddresses } from "${ROOT}/lib/platform/node/node_host.ts";

@@ -106,7 +106,7 @@ testPairs("e2e: deleted state files", 217, {
 });
 
 Deno.test({
-  name: "e2e: a member of the library writes its deleted snapshot again, on each runtime",
+  name: "e2e: a library member recreates its deleted snapshot on every runtime",
   ignore: OURS === undefined,
   async fn() {
     await using program = await MemberProgram.bundle();

@@ -8,7 +8,7 @@ const NETWORK = "127.0.214";
 const HANDLER = 'cd "$SERF_FILES"; echo "$(/usr/bin/cksum < app.tar.gz) $(/bin/cat .env)"';
 
 testOurs(
-  "e2e: -keep-files changes the code or the secret alone",
+  "e2e: -keep-files lets a rollout change only the code, or only the secret",
   (ours) =>
     withWebFarm(NETWORK, async (farm) => {
       const { directory } = farm;

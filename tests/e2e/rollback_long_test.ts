@@ -57,7 +57,7 @@ async function assertEnd(hosts: readonly ServiceHost[], versions: string, retain
 }
 
 testOurs(
-  "e2e: a version that fails a second time is taken back a second time",
+  "e2e: a version that fails again in a later rollout can be rolled back again",
   (ours) =>
     withServiceHosts(NETWORK, async (add) => {
       const web = add("web");
@@ -72,7 +72,7 @@ testOurs(
 );
 
 testOurs(
-  "e2e: a job that is repeated while a host is sick leaves the healthy hosts alone",
+  "e2e: rerunning a CI job while one host is failing leaves the healthy hosts alone",
   (ours) =>
     withServiceHosts(NETWORK, async (add) => {
       const [web1, web2, sick] = [add("web1"), add("web2"), add("web3")];
@@ -126,7 +126,7 @@ class FileFleet {
 }
 
 testOurs(
-  "e2e: a rollback while files travel only stops their rollout",
+  "e2e: a rollback during a file transfer stops that rollout, and changes no host",
   (ours) =>
     withServiceHosts(NETWORK, async (add) => {
       await using fleet = new FileFleet(ours, add);
@@ -141,7 +141,7 @@ testOurs(
 );
 
 testOurs(
-  "e2e: a job whose files still travel does not overwrite a later job",
+  "e2e: a CI job that is still sending files does not overwrite a later job's version",
   (ours) =>
     withServiceHosts(NETWORK, async (add) => {
       await using fleet = new FileFleet(ours, add);

@@ -117,7 +117,7 @@ testFleet(
 );
 
 testFleet(
-  "a rollback after a release that no host has begun refuses, and advises",
+  "a rollback is refused if no host started the last release, and suggests a command that works",
   {},
   async (fleet, a, b) => {
     for (const version of ["v1", "bad"]) await fleet.type(`rollout -retain deploy ${version}`);
@@ -135,7 +135,7 @@ testFleet(
 );
 
 testFleet(
-  "-auto-rollback repairs a host whose handler has changed the selected tag",
+  "-auto-rollback restores a host even if its handler changed the tag that selected it",
   {},
   async (fleet, a) => {
     await fleet.type("rollout deploy v1");

@@ -36,7 +36,7 @@ class Operator {
 }
 
 Deno.test({
-  name: "e2e: the commands around a rollout",
+  name: "e2e: an operator starts, watches, inspects and stops rollouts",
   ignore: OURS === undefined,
   fn: (test) =>
     withWebFarm(NETWORK, async (farm) => {
@@ -50,12 +50,16 @@ Deno.test({
       const operator = new Operator(farm.directory, await start(1, "prod"), await start(2, "preprod"));
       await Deno.symlink(await Deno.realPath(OURS!), `${farm.directory}/serf`);
       await operator.type(`serf join ${NETWORK}.2`);
-      await test.step("doubtful filters deploy nothing", () => filters(operator));
-      await test.step("it goes on after SIGHUP, and another member can watch", () => hangUp(operator));
-      await test.step("it goes on with a closed output", () => closedOutput(operator));
-      await test.step("all interfaces name the version", () => inventory(operator));
-      await test.step("the advised command goes back", () => goBack(operator));
-      await test.step("a handler that hangs is shown, and can be ended", () => hangingHandler(operator));
+      await test.step("an ambiguous filter, or one that matches no member, deploys nothing", () =>
+        filters(operator));
+      await test.step("a rollout continues after SIGHUP, and can be watched from another member", () =>
+        hangUp(operator));
+      await test.step("a rollout continues after its output pipe is closed", () => closedOutput(operator));
+      await test.step("serf deployed, the HTTP API, the metrics and the audit log show the version", () =>
+        inventory(operator));
+      await test.step("the command suggested after a failure rolls back", () => goBack(operator));
+      await test.step("a hanging handler is shown as running, and -stop -kill kills it", () =>
+        hangingHandler(operator));
     }),
 });
 

@@ -10,7 +10,7 @@ const HANDLER =
   'read -r version; cd "$SERF_FILES"; echo "$version $(/usr/bin/cksum * | /usr/bin/xargs)"; /bin/rm *';
 
 testOurs(
-  "e2e: files travel with a rollout, from a path and from a pipe",
+  "e2e: a rollout sends files from a path or a pipe",
   (ours) =>
     withWebFarm(NETWORK, async (farm) => {
       const { directory } = farm;

@@ -99,7 +99,7 @@ async function whoHas(hosts: Host[], file: string): Promise<string[]> {
 const DEPLOYS = { command: DEPLOY, events: ["user:deploy"], drain: "0s" };
 
 testOurs(
-  "e2e: a host without checks is no canary",
+  "e2e: success on a host without health checks does not prove a version",
   (ours) =>
     withHosts(ours, "127.0.231", { cron: [], web1: ["web"], web2: ["web"] }, DEPLOYS, async (...hosts) => {
       const { code, stdout } = await hosts[2].rollout("-observe=1m", "deploy", "v2");
@@ -114,7 +114,9 @@ testOurs(
 for (const [index, flags] of [[], ["-batch=2", "-min-healthy=2"]].entries()) {
   const both = ["web", "worker"];
   testOurs(
-    `e2e: a failing worker does not let all web hosts go, with [${flags.join(" ")}]`,
+    `e2e: a bad version stops at the first web host even if the workers are already failing, with [${
+      flags.join(" ")
+    }]`,
     (ours) =>
       withHosts(
         ours,
@@ -134,7 +136,7 @@ for (const [index, flags] of [[], ["-batch=2", "-min-healthy=2"]].entries()) {
 for (const [index, [own, flags]] of [[["web"], ["-min-healthy=3"]], [["web"], []], [[], []]].entries()) {
   const reboots = { command: "echo > away", events: ["user:reboot"], restarts: "host" };
   testOurs(
-    `e2e: hosts with the services [${own}] that each lead their reboot take turns, with [${flags}]`,
+    `e2e: hosts take turns when each leads its own reboot (services [${own}], flags [${flags}])`,
     (ours) =>
       withHosts(
         ours,

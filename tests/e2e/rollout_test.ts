@@ -58,7 +58,8 @@ const rollout = (agent: RunningAgent, ...args: string[]) =>
 const notes = ({ stderr }: { stderr: string }) => stderr.replace(/^web\d[:>] .*\n/gm, "");
 
 Deno.test({
-  name: "e2e: a rollout costs no request, a broken version stops, and new and absent hosts catch up once",
+  name:
+    "e2e: a rollout loses no request and stops at a broken version, and new and returning hosts catch up once",
   ignore: OURS === undefined || HAPROXY === undefined,
   fn: () =>
     withWebFarm("127.0.182", async (farm) => {
@@ -133,7 +134,7 @@ Deno.test({
 });
 
 testOurs(
-  "e2e: Ctrl-C, SIGTERM and the death of the command start no further host, and the running one finishes",
+  "e2e: after Ctrl-C, SIGTERM or SIGKILL, the current host finishes deploying and no other host starts",
   (ours) =>
     withWebFarm("127.0.183", async (farm) => {
       await using installer = new Installer(farm);
@@ -185,7 +186,7 @@ testOurs(
 );
 
 testOurs(
-  "e2e: a client and a member of the library set, read and delete retained values",
+  "e2e: the library's Client and Member set, read and delete retained values",
   (ours) =>
     withWebFarm("127.0.184", async (farm) => {
       const agent = await farm.agent(1);
@@ -209,7 +210,7 @@ testOurs(
 );
 
 testOurs(
-  "e2e: a rollout warns of the last healthy host, and of another retained version",
+  "e2e: a rollout warns if it drains the last healthy host, or if another version is still retained",
   () =>
     withWebFarm("127.0.184", async (farm) => {
       await using installer = new Installer(farm);

@@ -8,7 +8,7 @@ const NEW_KEY = 'echo "release $(cat other.pub)" >signers';
 const V2 = "echo new >app; echo v2 | sha256sum - app .env >serf.sig; sign other";
 
 testOurs(
-  "e2e: a rollback to a version signed with a removed key blocks nothing",
+  "e2e: a rollback rejected because its signing key was removed does not block later rollouts",
   () =>
     withWebFarm("127.0.233", async (farm) => {
       const agent = await startSigningHost(farm);

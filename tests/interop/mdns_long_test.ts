@@ -92,7 +92,7 @@ testCable("mDNS: agents with different cluster names do not join each other", as
   equal(ours.stdout.includes("theirs"), false);
 });
 
-testCable("mDNS: two agents on one host find each other, also over IPv6 only", async (cable) => {
+testCable("mDNS: two agents on one host find each other, even with IPv4 disabled", async (cable) => {
   const own = "-mdns-iface=eth0";
   const first = await cable.agent(OURS!, 1, "first", ["-discover=clu", own]);
   await sees(first, "agent.mdns: Joined 1 hosts", 10_000);

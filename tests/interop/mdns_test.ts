@@ -4,7 +4,7 @@ import { runCommand } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
 
 Deno.test({
-  name: "mDNS: an agent with impossible mDNS options exits with one line that has the reason",
+  name: "mDNS: an agent with invalid mDNS options exits and gives the reason in one line",
   ignore: OURS === undefined,
   fn: async () => {
     const cases: [args: string[], line: string][] = [

@@ -93,7 +93,7 @@ function withFieldsOf(known: unknown, value: unknown): unknown {
 }
 
 testDeployingReleases(
-  "each mix of client, leader and target prints the same, with the same exit code",
+  "every mix of old and new client, leader and target gives the same output and exit code",
   async ({ ours, theirs }) => {
     const both = [theirs, ours];
     const mixes = both.flatMap((client) =>

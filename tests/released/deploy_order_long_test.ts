@@ -11,7 +11,7 @@ const NETWORK = "127.181.0";
 const NO_HANDLER = { event_handlers: [] };
 
 testReleased(
-  "a host of 1.2.0 that has run a later event does not catch up after its upgrade",
+  "a host upgraded from 1.2.0 does not catch up if it ran an event after the retained one",
   ({ ours, theirs }) =>
     withServiceHosts(NETWORK, async (add) => {
       const sender = add("sender");
@@ -32,7 +32,7 @@ testReleased(
 );
 
 testReleased(
-  "a host of 1.2.0 that has got the value without a handler catches up after its upgrade",
+  "a host upgraded from 1.2.0 catches up if it had no handler when the retained value arrived",
   ({ ours, theirs }) =>
     withServiceHosts(NETWORK, async (add) => {
       const sender = add("sender");
@@ -76,23 +76,23 @@ async function runFor(host: ServiceHost, binary: string): Promise<void> {
 }
 
 testReleased(
-  "a canary keeps its version after a time with 1.2.0",
+  "a canary keeps its version after temporarily running 1.2.0",
   ({ ours, theirs }) => canaryReturns(ours, (canary) => runFor(canary, theirs)),
   RELEASES["1.2.0"],
 );
 
 testBoth(
-  "a canary keeps its version after a time with HashiCorp's agent",
+  "a canary keeps its version after temporarily running HashiCorp's agent",
   (ours, theirs) => canaryReturns(ours, (canary) => runFor(canary, theirs)),
 );
 
 testReleased(
-  "a canary keeps its version without its file of events",
+  "a canary keeps its version after SNAPSHOT.events is deleted",
   ({ ours }) => canaryReturns(ours, ({ directory }) => Deno.remove(`${directory}/snapshot.events`)),
 );
 
 testBoth(
-  "a retained handler skips a missed event of HashiCorp's agent, and runs its next one",
+  "a retained handler skips an outdated event from HashiCorp's agent, but runs the next one",
   (ours, theirs) =>
     withServiceHosts(NETWORK, async (add) => {
       const web = add("web");

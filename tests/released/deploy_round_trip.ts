@@ -12,7 +12,7 @@ const KEY = btoa("a key of thirty-two bytes length");
 export function testRoundTrips(half: "older" | "newer"): void {
   const middle = Math.floor(DEPLOYING_RELEASES.length / 2);
   testDeployingReleases(
-    "an encrypted cluster is upgraded and taken back between rollouts, and loses and repeats nothing",
+    "nothing is lost or run twice when an encrypted cluster is upgraded and downgraded between rollouts",
     roundTrip,
     half === "older" ? DEPLOYING_RELEASES.slice(0, middle) : DEPLOYING_RELEASES.slice(middle),
   );

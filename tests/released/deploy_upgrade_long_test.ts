@@ -10,7 +10,7 @@ import { testReleased } from "./released.ts";
 const NETWORK = "127.182.0";
 
 testReleased(
-  "a run of 1.3.0 is unknown unless it is retained, and an agent of 1.3.0 is too old to tell",
+  "serf deployed shows a version deployed by 1.3.0 as unknown unless it is retained, and lists 1.3.0 agents as too old",
   ({ ours, theirs }) =>
     withServiceHosts(NETWORK, async (add) => {
       const old = add("old");
@@ -41,7 +41,7 @@ testReleased(
 );
 
 testReleased(
-  "the runs of 1.4.0 are known after the upgrade and after the way back, and to agents of both versions",
+  "old and new agents show the deployed versions after an upgrade from 1.4.0, and after a downgrade",
   ({ ours, theirs }) =>
     withServiceHosts(NETWORK, async (add) => {
       const old = add("old");

@@ -9,7 +9,7 @@ const OLDER = existing(releasedSerf(RELEASES["1.5.0"]));
 const HANDLER = { command: '/bin/cat "$SERF_FILES"/*', events: ["user:deploy"], files: true, retained: true };
 
 Deno.test({
-  name: "released: a member of 1.5.0 cannot lead with -keep-files, but can be its only target",
+  name: "released: a 1.5.0 agent cannot lead a rollout with -keep-files, but can be its only target",
   ignore: OURS === undefined || OLDER === undefined,
   fn: () =>
     withWebFarm("127.0.215", async (farm) => {

@@ -2,7 +2,7 @@
 import { assertSeeds } from "../campaign/rollouts/seeds.ts";
 import { TEST_SEED } from "../support/property.ts";
 
-Deno.test("released: rollbacks keep their rules in random histories with an upgrade from 1.5.0", async () => {
+Deno.test("released: rollbacks follow the deployment rules in random histories with an upgrade from 1.5.0", async () => {
   await assertSeeds(
     TEST_SEED,
     60,

@@ -31,7 +31,7 @@ async function retain(leader: ServiceHost, ...versions: string[]): Promise<void>
 }
 
 testUpgrade(
-  "a rollback takes back a release that 1.5.0 has made, and a second one goes no further",
+  "a rollback undoes a release made by 1.5.0, and a second rollback goes no further",
   (leader) => retain(leader, "v1", "v2", "v3"),
   async (leader, hosts) => {
     match(await leader.run("rollback", "deploy"), /^Done: 2 ok\. Retained$/m);
@@ -42,7 +42,7 @@ testUpgrade(
 );
 
 testUpgrade(
-  "a rollback does not undo one that 1.5.0 has made, and does not return to the version that this has taken back",
+  "later rollbacks never restore a version that 1.5.0 rolled back",
   async (leader) => {
     await retain(leader, "v1", "v2", "v3");
     await leader.run("rollback", "deploy");
@@ -59,7 +59,7 @@ testUpgrade(
 );
 
 testUpgrade(
-  "a rollout of a version that 1.5.0 has run earlier is a release, and a rollback undoes it",
+  "rolling out an older version first deployed by 1.5.0 is a release, so a rollback undoes it",
   (leader) => retain(leader, "v1", "v2"),
   async (leader, hosts) => {
     await retain(leader, "v1");

@@ -13,7 +13,8 @@ const HANDLER = {
 };
 
 Deno.test({
-  name: "released: a member of 1.4.0 gets the payload alone, passes the value on, and can lead without -file",
+  name:
+    "released: a 1.4.0 agent gets the payload without the files, relays the retained value, and can lead without -file",
   ignore: OURS === undefined || OLDER === undefined,
   fn: () =>
     withWebFarm("127.0.215", async (farm) => {
