@@ -22,20 +22,6 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A single host rolls back to its latest good version each time the same bad version fails",
-  webHosts(1),
-  async (fleet, w1) => {
-    await fleet.rollOut("v1");
-    await fleet.failOn(w1, "bad");
-    await fleet.rollBack();
-    await fleet.rollOut("v2");
-    await fleet.failOn(w1, "bad");
-    await fleet.rollBack();
-    await fleet.endsOn({ w1: "v2" });
-  },
-);
-
-releaseScenario(
   "After a canary, a hotfix and a full rollout of the canary's version, a rollback restores and retains the hotfix",
   webHosts(2),
   async (fleet) => {

@@ -17,6 +17,7 @@ releaseScenario(
       match(back.output, new RegExp(`^Taking back bad\\b.* ${good}$`, "m"));
       equal(back.exitCode, 0);
     }
+    await fleet.endsOn({ w1: "v2" });
     deepEqual(w1.payloads, ["v1", "bad", "v1", "v2", "bad", "v2"]);
   },
 );

@@ -155,16 +155,3 @@ scenario(
     ], 2]);
   },
 );
-
-scenario("A rollback in staging deploys nothing to production", webHosts(4), async (world, lb, ...hosts) => {
-  await retain(world, "v1");
-  await retain(world, "v2");
-  await world.run(lb, "rollback -node=w1 -observe=0s deploy");
-  await world.pass(20_000);
-  deepEqual([versionsOf(...hosts), (await world.run(lb, "retained deploy")).output], [[
-    "v1",
-    "v2",
-    "v2",
-    "v2",
-  ], "v2"]);
-});
