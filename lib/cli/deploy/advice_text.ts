@@ -186,16 +186,19 @@ function hasKeptVersion({ hasNotBegun, failure }: HostResult): boolean {
 
 /**
  * Warns that the retained version differs from the one that was just rolled out.
- * @param deployed the payload in base64, if the rollout succeeded on all hosts.
+ * @param deployed the version, if the rollout succeeded on all hosts. Its payload is in base64.
  */
-export function stillRetainedText(retained: RetainedValue, deployed?: string): string {
-  const command = rolloutCommand(
-    ["-retain", "-skip-current"],
-    retained.name,
-    deployed === undefined ? {} : { payload: deployed },
-  );
+export function stillRetainedText(
+  retained: RetainedValue,
+  deployed?: { payload: string; hasFiles: boolean },
+): string {
+  // Without -keep-files, the command would use the payload's newest files, which may be a canary's by then.
+  const flags = ["-retain", "-skip-current", ...deployed?.hasFiles ? ["-keep-files"] : []];
+  const command = deployed && rolloutCommand(flags, retained.name, deployed);
   const advice = command === undefined ? "roll out to all hosts with -retain" : `run: ${command}`;
-  const what = `'${shortPayload(retained)}'${deployed === retained.payload ? " with its earlier files" : ""}`;
+  const what = `'${shortPayload(retained)}'${
+    deployed?.payload === retained.payload ? " with its earlier files" : ""
+  }`;
   return printableLine(
     `Warning: ${what} is still retained, so new hosts will get it. To replace it, ${advice}`,
   );

@@ -156,7 +156,7 @@ async function run(
  */
 async function warnOfOtherValue(
   { platform: { ui } }: CommandContext,
-  { name, payload, retain, filterNodes, filterTags }: Request,
+  { name, payload, retain, keepFiles, filterNodes, filterTags }: Request,
   plan: RolloutPlan,
   exitCode: number,
   follower: RolloutFollower,
@@ -173,7 +173,11 @@ async function warnOfOtherValue(
   const mayBeInstalled = installed.includes(undefined) || installed.includes(value.payload);
   const isOnAllHosts = exitCode !== 1 && filterNodes.length + filterTags.size === 0;
   if (wayBack?.keepsBadValue || !mayBeInstalled || isOnAllHosts && isOtherSetRetained) {
-    ui.err(`${stillRetainedText(value, isOnAllHosts ? installed[0] : undefined)}\n`);
+    const deployed = {
+      payload: encodeBase64(payload),
+      hasFiles: keepFiles || isOtherSetRetained !== undefined,
+    };
+    ui.err(`${stillRetainedText(value, isOnAllHosts ? deployed : undefined)}\n`);
   }
 }
 

@@ -118,7 +118,7 @@ export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts):
     "To replace them, roll out to all hosts with -retain";
   return {
     ...plan,
-    ...isOtherSetRetained && { isOtherSetRetained },
+    isOtherSetRetained,
     warnings: [...plan.warnings, ...without.length > 0 ? [alone] : [], ...isOtherSetRetained ? [other] : []],
   };
 }

@@ -1,13 +1,14 @@
 /** Works out which file sets each host runs or was last sent. `-keep-files` may give a host only files from these sets. */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { byRevision, isGoodRun, type KnownRelease } from "../model/release.ts";
+import { byRevision, isGoodRun, type KnownRelease, type PastRun } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";
-import type { Versioned } from "../model/version_identity.ts";
 import { type DeploymentHistory, isForAllHosts, lastRunOf, releaseOf } from "../rollback/history.ts";
 import { hasEndedWell, isInEffect, outcomesOf, type SentVersion } from "../rollback/outcomes.ts";
 
+export type HostSet = Pick<PastRun, "version" | "files" | "revision">;
+
 interface SentSet extends SentVersion {
-  /** True if the host began this set, or has to catch up to it. Either way, its earlier sets no longer matter. */
+  /** True if the host got this set, or has to catch up to it. Either way, its earlier sets no longer matter. */
   readonly isCertain?: boolean;
 }
 
@@ -29,7 +30,7 @@ export class HostSets {
    * @param holder the host whose files would be kept.
    * @returns an empty list for a new host, which accepts any files.
    */
-  of(member: string, holder: string): Versioned[] {
+  of(member: string, holder: string): HostSet[] {
     const host = this.#history.hosts.get(member);
     const run = host && lastRunOf(host);
     if (!run?.files) return this.#fromReleases(member, holder);
@@ -45,8 +46,8 @@ export class HostSets {
     return isForAllHosts(this.#history, release) || targets.includes(member) || away.includes(member);
   }
 
-  /** For a host that is down or has no records: the last set that it began, and the sets that it was sent since. */
-  #fromReleases(member: string, holder: string): Versioned[] {
+  /** For a host that is down or has no records: the last set that it got, and the sets that it was sent since. */
+  #fromReleases(member: string, holder: string): HostSet[] {
     const targeted = this.#releases.filter(({ files, targets }) => files && targets?.includes(member));
     // Only being a target shows that a member has a handler at all.
     if (targeted.length === 0) return [];
@@ -54,7 +55,11 @@ export class HostSets {
     const releases = this.#releases.filter((each) =>
       this.wasSent(each, member) || !each.targets || !each.away
     )
-      .map((each) => ({ ...each, isCertain: this.#hasBegun(each, member), works: this.#working.has(each) }))
+      .map((each) => ({
+        ...each,
+        isCertain: this.#hasReached(each, member, holder),
+        works: this.#working.has(each),
+      }))
       .filter((each) => each.isCertain || each.works || hasEndedWell(each));
     const repairs = outcomesOf(this.#history).filter((each) =>
       each.kind === "succeeded" && each.hasSelected(member)
@@ -73,13 +78,16 @@ export class HostSets {
       .filter((each) => each.files && isInEffect(this.#history, each, member)).sort(byRevision);
   }
 
-  /** Targets start in their listed order, so a failed release got as far as its last failed host. */
-  #hasBegun({ revision, targets = [] }: KnownRelease, member: string): boolean {
+  /**
+   * Targets start in their listed order, so a failed release worked on the hosts before its last failed one. A host on
+   * which it failed must not block the others while it is down, unless the release was meant to set it apart.
+   */
+  #hasReached({ revision, targets = [] }: KnownRelease, member: string, holder: string): boolean {
     if (!targets.includes(member)) return false;
     const { failedHosts, wasStopped } = outcomesOf(this.#history)
       .find((each) => each.kind === "failed" && isSameRevision(each.revision, revision)) ?? {};
     if (failedHosts === undefined) return true;
-    if (wasStopped) return !failedHosts.includes(member);
+    if (failedHosts.includes(member)) return !wasStopped && !targets.includes(holder);
     return targets.slice(targets.indexOf(member)).some((each) => failedHosts.includes(each));
   }
 }

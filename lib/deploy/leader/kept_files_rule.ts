@@ -3,12 +3,13 @@
  * command reaches, a kept file must equal the one that the host runs, or the one that it was last sent.
  */
 import { listNames } from "../../base/human_text.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base } from "../file_sets/command_upload.ts";
 import type { KnownRelease } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted } from "../rollback/history.ts";
-import { HostSets } from "./host_sets.ts";
+import { type HostSet, HostSets } from "./host_sets.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { fileFlags, filesText, type OwnSet } from "./payload_files.ts";
 import { SetComparison } from "./set_comparison.ts";
@@ -28,14 +29,19 @@ export function keptFilesRule(
   const live = history.hosts.values().filter(({ takesFiles }) => takesFiles).map(({ member }) => member);
   // Unselected live hosts need no check: the planner refuses -retain unless they already have the version.
   const members = [...live, ...retain ? history.away : history.absent];
+  const mayReplace = ({ version, release }: OwnSet, set: HostSet, member: string) =>
+    set.version !== version &&
+    (history.hosts.has(member) ||
+      hostSets.wasSent(release, member) && isNewer(release.revision, set.revision!));
   const changesOn = async (member: string, base: Base | OwnSet): Promise<string[]> => {
     const sets = hostSets.of(member, base.holder);
     if (sets.some(({ files }) => files === base.files)) return [];
-    const isOwn = "release" in base && (history.hosts.has(member) || hostSets.wasSent(base.release, member));
     const holder = history.hosts.has(member) ? member : base.holder;
     const lists: string[][] = [];
     for (const set of sets) {
-      const ignored = isOwn && set.version !== base.version ? [...namedFiles, ...base.names] : namedFiles;
+      const ignored = "release" in base && mayReplace(base, set, member)
+        ? [...namedFiles, ...base.names]
+        : namedFiles;
       lists.push(await comparison.differences(base, { ...identityOf(set), holder }, ignored));
     }
     return lists.flat().filter((file) => lists.every((list) => list.includes(file)));
@@ -44,8 +50,9 @@ export function keptFilesRule(
     const changes = new Map<string, string[]>();
     for (const member of members) changes.set(member, await changesOn(member, base));
     const files = [...new Set([...changes.values()].flat())].sort();
-    const hosts = listNames(members.filter((member) => changes.get(member)!.length > 0));
     if (files.length === 0) return undefined;
+    const affected = members.filter((member) => changes.get(member)!.length > 0);
+    const hosts = listNames(affected.map((each) => history.hosts.has(each) ? each : `${each} (unreachable)`));
     return base.files === ""
       ? `No live target has a good version with the ${filesText(files)}, which ${hosts} would lose. ` +
         `Add ${fileFlags(files)}, or omit -keep-files`

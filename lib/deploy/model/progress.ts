@@ -107,7 +107,7 @@ export const ROLLOUT_PLAN = objectOf({
   isMarkedBad: FLAG,
   /** True if such a repair follows a rollback that failed on every target and retained nothing. Since version 1.10.0. */
   isRollbackUnfinished: FLAG,
-  /** True if the payload stays retained with other files. Since version 1.10.0. */
+  /** True if the payload stays retained with other files. Set for every rollout with files, since version 1.10.0. */
   isOtherSetRetained: FLAG,
   /**
    * True if an earlier release already deployed this version to all of that release's targets. In that case, a failure

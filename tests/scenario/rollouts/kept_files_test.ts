@@ -17,6 +17,31 @@ async function play(sequence: string) {
 /** The situation, its sequence, and the version that the last command installs. */
 const ACCEPTED = [
   [
+    "a rollout to all hosts failed on a host that is now down",
+    `${RETAINED}; v2 R app=2 env=e1 fail=a; down a; v3 R K app=3`,
+    "v3(3,e1)",
+  ],
+  [
+    "a new host joins after a rotation on selected hosts",
+    `${PLAIN}; v1 K env=e2 @a,b; join c; v2 K app=2`,
+    "v2(2,e2)",
+  ],
+  [
+    "a down canary has to catch up to the retained secret anyway",
+    `${RETAINED}; v2 K env=stage @b; down b; ${RETAINED}; v3 R K app=3`,
+    "v3(3,e1)",
+  ],
+  [
+    "a file was removed before a canary went down",
+    `${RETAINED}; v2 R app=2; v3 K app=3 @b; down b; v4 R K app=4`,
+    "v4(4,)",
+  ],
+  [
+    "an event deployed an earlier version",
+    `${PLAIN}; v2 K app=2; ev v1; v3 K app=3 @b; down b; v4 K app=4`,
+    "v4(4,e1)",
+  ],
+  [
     "a new host has the old, retained secret",
     `${RETAINED}; v1 K env=e2; v2 K app=2 @a; v2 K app=2 @b; join c; v2 S R K app=2`,
     "v2(2,e2)",
@@ -69,7 +94,7 @@ const ACCEPTED = [
   ],
   [
     "a broken host could not begin its rollback",
-    `${RETAINED}; v1 R K env=typo fail=a; rb nobuild; v2 K app=2`,
+    `${PLAIN}; v1 K env=typo fail=a; rb nobuild; v2 K app=2`,
     "v2(2,e1)",
   ],
   [
@@ -101,8 +126,24 @@ for (const [situation, sequence, version] of ACCEPTED) {
   });
 }
 
-const ON_B = /could change the file env on b\. Add -file=env, or /;
+const ON_B = /could change the file env on b( \(unreachable\))?\. Add -file=env, or /;
 const REFUSED = [
+  [
+    "a host missed a rotation, and a canary has yet another secret",
+    `${PLAIN}; down b; v1 K env=e2; up b; v1 K env=stage @a; v2 K app=2`,
+  ],
+  [
+    "a canary has the secret that a down host must replace in its catch-up",
+    `${RETAINED}; down b; v1 R K env=e2; v2 K env=e1 @a; v3 R K app=3`,
+  ],
+  [
+    "it reuses a payload that is older than a down canary's secret",
+    `${RETAINED}; v2 K env=stage @b; down b; v1 R K`,
+  ],
+  [
+    "a rotation worked on a down host before it failed elsewhere",
+    `join c; ${PLAIN}; v2 K app=2 A fail=a; v3 K env=e2 fail=c; down b; v1 @a,c; v4 K app=4`,
+  ],
   ["a canary has its own secret", `${RETAINED}; v1 K env=stage @b; v2 K app=2 @b; v3 R K app=3`],
   [
     "a canary with its own secret is down",
@@ -136,12 +177,12 @@ const REFUSED = [
   [
     "a stopped rotation reached only the host that is down",
     `${RETAINED}; v1 K env=e2 stop=1; down a; v2 R K app=2`,
-    /file env on a\./,
+    /file env on a \(unreachable\)\./,
   ],
   [
     "no live host has files",
     `${PLAIN}; down b; lose a; v2 R K app=2`,
-    /file env, which a and b would lose\. Add -file=env/,
+    /file env, which a and b \(unreachable\) would lose\. Add -file=env/,
   ],
   [
     "-retain leaves out a live host",
@@ -170,6 +211,30 @@ for (const [command, version] of [["v2 K app=2", "v2(2,e1)"], ["v1 K env=e2", "v
     equal(runs.map((run) => run.version.text).join(), version);
   });
 }
+
+Deno.test("The suggested command does not retain a secret that a canary got in the meantime", async () => {
+  const { player: { world, acts } } = await play(`${RETAINED}; v2 app=2 env=e1; v2 K env=stage @b`);
+  const advised = acts[1].output.at(-1).split("run: serf ")[1];
+  match((await world.run(world.hosts[0], advised)).output, ON_B);
+});
+
+Deno.test("-keep-files accepts a down host of a group whose names are too long to record", async () => {
+  const [c, d, e, f] = [..."cdef"].map((letter) => letter.repeat(110));
+  const group = `@a,b,${[c, d, e, f]}`;
+  const { act, story } = await play(
+    `${PLAIN}; join ${c}; join ${d}; join ${e}; join ${f}; v1 K env=e2 ${group}; down b; v2 K app=2`,
+  );
+  deepEqual([act.exitCode, act.after.get("a").version.text], [0, "v2(2,e2)"], story);
+});
+
+Deno.test("-keep-files ignores a target whose handler no longer takes files", async () => {
+  const { player } = await play(`${PLAIN}; v1 K env=e2 @a`);
+  const b = player.world.host("b");
+  b.reconfigure({ handlers: [{ ...b.spec.handlers[0], files: false }] });
+  await player.rest(2_000);
+  const act = await player.play(parseSequence("v2 K app=2")[0]);
+  deepEqual(act.runs.map((run) => run.version.text), ["v2(2,e2)", "v2"], actText(act));
+});
 
 Deno.test("Canaries, failed rollouts and repairs suggest no command that retains them", async () => {
   const { story } = await play(`${RETAINED}; v1 K; v2 K app=2 @a; v3 K app=3 fail=a`);

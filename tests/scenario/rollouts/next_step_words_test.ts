@@ -50,11 +50,12 @@ const MESSAGES = [{
   ],
   hidden: [`${JOB}; rb fail=a; rb @a; rb @b`],
 }, {
-  pattern: /files of 'v2@\w+' could change the file env on b\. Add -file=env, or .* omit -retain$/,
+  pattern:
+    /files of 'v2@\w+' could change the file env on b \(unreachable\)\. Add -file=env, or .* omit -retain$/,
   shown: ["v2 K env=stage @a; down b; v3 R K app=3 @a", "v2 K env=stage @a; down b; v3 R K"],
   hidden: ["v2 K env=stage @a; down b; v3 K app=3 @a"],
 }, {
-  pattern: /could change the file env on b\. .* select only hosts that have the same files$/,
+  pattern: /could change the file env on b \(unreachable\)\. .* select only hosts that have the same files$/,
   shown: ["v2 K env=stage @a; down b; v3 K app=3"],
   hidden: [],
 }, {
