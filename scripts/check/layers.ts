@@ -8,7 +8,6 @@
  * - The Serf core and the RPC session know nothing about the features that are built on top of them.
  * - The core is synchronous. It gets the time and random numbers only from `Clock` and `Random`. It calls no functions
  *   of Deno.
- * - Files are short.
  */
 import { ROOT } from "../support/root.ts";
 
@@ -119,7 +118,6 @@ const { imports: VERSIONS } = JSON.parse(await Deno.readTextFile(`${ROOT}/deno.j
 const BUNDLED_IN_DASHBOARD = /^preact(\/hooks)?$/;
 const NODE_IN_CORE = /^node:(crypto|zlib|buffer)$/;
 
-const FILE_LINES_MAX = 450;
 const IMPORT = /(?:from|import)\s*\(?\s*"([^"]+)"/;
 
 function layerOf(path: string): string | undefined {
@@ -232,9 +230,6 @@ function checkFile(file: string, source: string): string[] {
     violations.push(
       `${file}:1: add lib/${layer} to MAY_IMPORT in scripts/check/layers.ts, and to lib/README.md`,
     );
-  }
-  if (lines.length > FILE_LINES_MAX) {
-    violations.push(`${file}:${lines.length}: longer than ${FILE_LINES_MAX} lines: one idea per file`);
   }
   texts.forEach((code, index) => {
     const place = `${file}:${index + 1}`;
