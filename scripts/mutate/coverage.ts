@@ -23,7 +23,7 @@ export class Coverage {
   readonly #testsByFile = new Map<string, Test[]>();
   readonly #runAtLoad = new Set<string>();
 
-  /** Runs the tests of a file without a mutant. @returns the titles of those that failed, and are left out. */
+  /** Runs the tests of a file without a mutant. @returns the titles of the tests that failed, and are left out. */
   async measure(runner: TestProcess, file: string): Promise<string[]> {
     const loaded = await runner.load(file);
     if (typeof loaded === "string") return ["(all tests, because the file did not load)"];
@@ -48,7 +48,7 @@ export class Coverage {
   /**
    * Sorts the tests by how likely they are to kill a mutant of one source file for their cost. Thousands of tests pass
    * through the engine's common paths, but a test that reaches a file's rare paths is probably about that file.
-   * @param mutants those of the source file.
+   * @param mutants the source file's mutants.
    * @param files the test files that import the source file, nearest first. This order decides if no test calls the
    *   file's code, for example because it has only constants.
    */

@@ -4,7 +4,7 @@ import { importsOf } from "../check/layers.ts";
 
 /**
  * Reads the imports of the test files, and of everything that they import.
- * @returns a function that lists the test files that import one of `sources`. Direct imports come first, then those
+ * @returns a function that lists the test files that import one of `sources`. Direct imports come first, then imports
  *   through one other file, and so on.
  */
 export function importerSearch(

@@ -7,7 +7,7 @@ export interface Verdict {
   readonly mutant: Mutant;
   /** "timed out" counts as killed. */
   readonly outcome: "killed" | "timed out" | "survived" | "not reached";
-  /** The number of tests that were chosen to run, and the number of those that can reach the mutant. */
+  /** How many tests were chosen to run, and how many tests can reach the mutant. */
   readonly chosen: number;
   readonly reaching: number;
 }

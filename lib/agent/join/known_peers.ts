@@ -5,8 +5,8 @@ import { DEFAULT_PORT } from "../config/address_choice.ts";
 import { literalJoinAddress } from "../resolver.ts";
 
 /**
- * Yields the addresses of all members whatever their status, including this member, then those of the snapshot's
- * missing members, and then the IP addresses in `joinAddresses`.
+ * Yields addresses from three sources, in this order: the member list (every status, including this member), the
+ * snapshot's missing members, and the IP addresses in `joinAddresses`.
  */
 export function* knownPeers(
   serf: Pick<Serf, "members" | "missing">,

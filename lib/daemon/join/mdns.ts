@@ -136,7 +136,7 @@ export class Mdns {
     );
   }
 
-  /** The addresses in the member list, including those of members that failed or left. */
+  /** The address of every listed member, even if it failed or left. */
   #listed(): Set<string> {
     return new Set(this.#agent.serf.members().map(({ address }) => String(address)));
   }

@@ -20,7 +20,7 @@ interface Entry {
   pausePolls: number;
 }
 
-/** Tracks the addresses (`ip:port`) that have answered, and backs off from those where a join is pointless. */
+/** Tracks the addresses (`ip:port`) that have answered, and backs off wherever a join is pointless. */
 export class MdnsAddresses {
   /** The address that answered most recently comes last. */
   readonly #entries = new Map<string, Entry>();
@@ -50,7 +50,7 @@ export class MdnsAddresses {
   }
 
   /**
-   * Chooses among the addresses that answered this poll. Those that have waited longest come first.
+   * Chooses among the addresses that answered this poll. The address that has waited longest comes first.
    * @param listed the addresses in the member list.
    * @returns the addresses to join again. Report each result with {@linkcode onTried}.
    */

@@ -1,8 +1,8 @@
 /**
  * Keeps a list of recent rollouts that started on at least one host.
  *
- * The list exists for Serf 1.5.0 agents, which have no release history. Those agents use the list to plan a rollback,
- * so they can find a rollout even if all the affected hosts are down.
+ * Planning a rollback reads every member's list, to tell rollouts from rollbacks, and to find a rollout that has no
+ * release record, even if all its hosts are down. Serf 1.5.0 agents keep no release history, so they depend on the list.
  */
 import type { Clock } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";

@@ -15,7 +15,7 @@ export function ownFirewalls(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests();
   const refused = tests.filter((test) => !overUdp(test) && isSendForbidden(test.udpError ?? ""));
   const hosts = [...Map.groupBy(refused, ({ from }) => from)];
-  // The firewall also refuses the answers to pings from those peers, whether or not the host has tested each of them.
+  // The firewall also refuses the answers to pings from the blocked peers, even if the host has not tested them all.
   const isAffected = (name: string, peer: string) =>
     refused.some(({ from }) => from === name) &&
     (refused.some(({ from, to }) => from === name && to === peer) ||

@@ -160,7 +160,7 @@ export function lstatOrUndefined(disk: Disk, path: string): Promise<FileInfo | u
 
 /** True if nothing has this name. False after any other error, such as a missing permission. */
 export function isAbsent(disk: Disk, path: string): Promise<boolean> {
-  // Deno's errors have the name, and those of Node.js the code.
+  // Deno identifies the error by its name, and Node.js by its code.
   return disk.lstat(path).then(() => false, (error) => error.name === "NotFound" || error.code === "ENOENT");
 }
 

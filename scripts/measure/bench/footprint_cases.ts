@@ -15,7 +15,7 @@ const MANY = 4_000;
 /** Maximum wait until an agent has broadcast all members in its list. With 4 000 members, this takes about 50 s. */
 const SETTLE_MS_MAX = 90_000;
 
-/** Measures the memory of an idle agent, and for comparison that of a program that does nothing. */
+/** Measures the memory of an idle agent, and compares it with a program that does nothing. */
 export const REST_GROUP: Group = {
   name: "memory-at-rest",
   roles: ["ours", "peer", "floor"],
@@ -89,7 +89,7 @@ const FREQUENT_COMMANDS = [
   ["info"],
 ];
 
-/** Measures the duration of the frequent commands, and for comparison that of a program that does nothing. */
+/** Measures the duration of the frequent commands, and compares it with a program that does nothing. */
 export const START_GROUP: Group = {
   name: "start",
   roles: ["ours", "peer", "floor"],
@@ -114,7 +114,7 @@ async function timeCommand(program: string, args: string[]): Promise<number> {
   return performance.now() - startMs;
 }
 
-/** Measures the size of the executable, and for comparison that of a program that does nothing. */
+/** Measures the size of the executable, and compares it with a program that does nothing. */
 export const SIZE_GROUP: Group = {
   name: "size",
   roles: ["ours", "peer", "floor"],
