@@ -320,8 +320,9 @@ const EVENTS = {
       reload: true,
       since: "0.9.4",
     },
-    "The maximum size of a user event that this agent sends, including its name and payload. You can " +
-      "raise the limit to 9216. Events larger than about 1300 bytes are sent to every member over TCP.",
+    "The maximum size of a user event that this agent sends, including its name, its payload and up to " +
+      "40 bytes of encoding. You can raise the limit to 9216. Events larger than about 1300 bytes are " +
+      "sent to every member over TCP.",
   ),
   filesSizeLimit: option(
     {
