@@ -188,6 +188,8 @@ export class FileStorage implements OpenedStorage {
         if (await isUnwanted()) throw new Error("the file was deleted");
       });
     }).catch(async (error) => await isUnwanted() ? undefined : Promise.reject(error));
+    // Keep the deleted file open, or the next append would create it again.
+    if (file === undefined) return;
     this.#closeFile();
     this.#file = file;
   }
