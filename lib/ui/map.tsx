@@ -4,6 +4,7 @@ import type { MemberReport } from "../report/report.ts";
 import type { MemberCoordinate } from "../http/cluster_source.ts";
 import { countText, roundTripText, shortName } from "./format.ts";
 import { Icon } from "./icons.tsx";
+import { emptyMapText, measuredText } from "./map_notes.ts";
 import { meanOf, type Point, project } from "./projection.ts";
 import { findSites, mappedMembers, type Site, siteDistanceMs } from "./sites.ts";
 import { useSize } from "./use_size.ts";
@@ -59,6 +60,11 @@ export function ClusterMap({ coordinates, members, matching, self, onMember }: M
     height,
   ]);
   const placeOf = useMemo(() => new Map(places.map((place) => [place.name, place])), [places]);
+  const peers = useMemo(
+    () => [...members.values()].filter(({ name, status }) => status === "alive" && name !== self),
+    [members, self],
+  );
+  const measured = useMemo(() => measuredText(peers), [peers]);
 
   const [matches, others] = split(places, ({ name }) => matching.has(name));
   const hasFailed = ({ name }: Place) => members.get(name)?.status === "failed";
@@ -75,6 +81,7 @@ export function ClusterMap({ coordinates, members, matching, self, onMember }: M
         <h2>Round trips</h2>
         <span class="quiet">{describe(sites, outliers)}</span>
       </header>
+      {sites.length <= 1 && measured !== "" && <p class="measured">{measured}</p>}
       <Unplaced names={unplacedFailed} onMember={onMember} />
       <div
         class={pointed === undefined ? "frame" : "frame is-pointing"}
@@ -108,19 +115,25 @@ export function ClusterMap({ coordinates, members, matching, self, onMember }: M
           ))}
           {places.length > 0 && <Scale pxPerSecond={pxPerSecond} width={width} height={height} />}
         </svg>
-        <p class="legend" aria-hidden="true">
-          <svg width="12" height="12">
-            <circle cx="6" cy="6" r="4" />
-          </svg>
-          this agent
-          <svg width="12" height="12">
-            <path class="crosses" d={crosses([{ x: 6, y: 6 }])} />
-          </svg>
-          failed
-        </p>
+        {places.length > 0 ? <Legend /> : <p class="empty">{emptyMapText(peers, coordinates)}</p>}
         {pointed !== undefined && <Tip place={pointed} member={members.get(pointed.name)} width={width} />}
       </div>
     </section>
+  );
+}
+
+function Legend() {
+  return (
+    <p class="legend" aria-hidden="true">
+      <svg width="12" height="12">
+        <circle cx="6" cy="6" r="4" />
+      </svg>
+      this agent
+      <svg width="12" height="12">
+        <path class="crosses" d={crosses([{ x: 6, y: 6 }])} />
+      </svg>
+      failed
+    </p>
   );
 }
 
@@ -147,7 +160,7 @@ function Unplaced({ names, onMember }: { names: readonly string[] } & Pick<MapPr
 }
 
 function describe(sites: readonly Site[], outliers: readonly MemberCoordinate[]): string {
-  if (sites.length === 0) return "Still measuring";
+  if (sites.length === 0) return outliers.length === 0 ? "No map yet" : countText(outliers.length, "member");
   const far = outliers.length === 0 ? "" : `, ${countText(outliers.length, "member")} far away`;
   return countText(sites.length, "site") + far;
 }
