@@ -1,9 +1,11 @@
 /** Reads the command line of a systemd unit for `serf validate -stdin-unit`, as `serf agent` would read it. */
 import type { CommandLine } from "../agent/config/agent_config.ts";
+import { readConfigPaths } from "../agent/config/config_file.ts";
+import { type ConfigLayer, mergeLayers } from "../agent/config/config_layer.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { agentArguments, UnclearUnit } from "../daemon/validate/unit_command.ts";
-import type { Platform } from "../platform/platform.ts";
+import type { Files, Platform } from "../platform/platform.ts";
 import { lostProtection } from "./argument_check.ts";
 import { CommandFailure } from "./command.ts";
 import agent, { readCommandLine } from "./commands/agent.ts";
@@ -22,9 +24,8 @@ export async function unitCommandLine(fallback: readonly string[], platform: Pla
     });
     const commandLine = parse(agentArguments(new TextDecoder().decode(bytes), platform.files));
     // `ExecStartPre` may create a file, or it may be a credential, or be in the unit's private /tmp.
-    const { configPaths = [], keyringFile } = commandLine;
-    const absent = [...configPaths, keyringFile].find((path) =>
-      path && attempt(() => platform.files.stat(path) === undefined)
+    const absent = requiredFiles(commandLine, platform.files).find((path) =>
+      attempt(() => platform.files.stat(path) === undefined)
     );
     if (absent !== undefined) throw new UnclearUnit(`${absent} does not exist at the moment`);
     return commandLine;
@@ -36,6 +37,13 @@ export async function unitCommandLine(fallback: readonly string[], platform: Pla
     );
     return { configPaths: fallback };
   }
+}
+
+/** The config files and secret files without which the agent cannot start. */
+function requiredFiles({ configPaths = [], ...flags }: CommandLine, files: Files): string[] {
+  const configured = attempt(() => readConfigPaths(configPaths, files, () => {})) ?? {};
+  const { keyringFile, encryptKeyFile, rpcAuthFile } = mergeLayers<ConfigLayer>(configured, flags);
+  return [...configPaths, keyringFile, encryptKeyFile, rpcAuthFile].flatMap((path) => path || []);
 }
 
 function parse(args: readonly string[]): CommandLine {
