@@ -79,25 +79,27 @@ export class PostRunMonitor {
       const reason = services.failureOf(scope.checks, (check) => watch.starting.has(check));
       const waitedMs = Math.round((clock.nowMs() - watch.endedMs) / 1_000) * 1_000;
       if (reason === "" || watch.starting.size === 0) continue;
-      this.fail(request.name, { ...timeoutOf(waitedMs, reason), awaitedChecks: [...watch.starting] });
+      const awaited = { checks: [...watch.starting], observeMs: watch.limits.observeMs };
+      this.fail(request.name, { ...timeoutOf(waitedMs, reason), awaited });
     }
   }
 
   /**
-   * Marks the last run as successful if {@linkcode stopWaiting} failed it, and its checks pass now.
+   * Marks the last run as successful if {@linkcode stopWaiting} failed it, and its checks have now passed for `-observe`.
    * @returns true while the host is still waiting for those checks to pass.
    */
   noteLateStart(record: NameRecord): boolean {
-    const { records, services } = this.#host;
+    const { clock, records, services } = this.#host;
     const last = begunRuns(record).at(-1);
-    if (last?.cause !== "checks" || last.awaitedChecks === undefined) return false;
-    const { awaitedChecks, cause: _, ...run } = last;
+    if (last?.cause !== "checks" || last.awaited === undefined) return false;
+    const { awaited, cause: _, ...run } = last;
     // Look up the awaited checks by name, so that draining or removing one doesn't count as a pass.
     const all = services.checks?.report().serviceChecks ?? [];
-    const awaited = all.filter(({ name }) => awaitedChecks.includes(name));
-    if (awaited.length < awaitedChecks.length) return false;
+    const late = all.filter(({ name }) => awaited.checks.includes(name));
+    if (late.length < awaited.checks.length) return false;
     const counted = countedChecks(services, checkedBy(this.#state.handlersOf(record.name)));
-    if ([...awaited, ...counted].some(({ status }) => status !== "passing")) return true;
+    if ([...late, ...counted].some(({ status }) => status !== "passing")) return true;
+    if (late.some(({ sinceMs }) => clock.wallMs() - sinceMs < awaited.observeMs)) return true;
     records.put(record, { ...run, state: "ok", failure: "" });
     void records.save();
     return false;
@@ -154,7 +156,7 @@ export class PostRunMonitor {
         state: "failed",
         failure: failure.text,
         cause: failure.cause,
-        ...failure.awaitedChecks && { awaitedChecks: failure.awaitedChecks },
+        ...failure.awaited && { awaited: failure.awaited },
         changedAtMs,
       });
     }

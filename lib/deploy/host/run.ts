@@ -316,7 +316,7 @@ export class Run {
       ...this.#restart && { restart: this.#restart },
       ...failure && { cause: failure.cause },
       ...failure?.isRefusal && { isRefused: true },
-      ...failure?.awaitedChecks && { awaitedChecks: failure.awaitedChecks },
+      ...failure?.awaited && { awaited: failure.awaited },
       state,
       failure: failure?.text ?? "",
       output: this.output.log,

@@ -17,7 +17,7 @@ export interface Failure {
   /** True if the version has no signature that the host accepts. */
   readonly isSignatureRejected?: boolean;
   /** Set if the only problem is that the wait for these health checks was cut short. */
-  readonly awaitedChecks?: readonly string[];
+  readonly awaited?: { readonly checks: readonly string[]; readonly observeMs: number };
 }
 
 const TEXT_LENGTH_MAX = 512;

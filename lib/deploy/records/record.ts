@@ -83,7 +83,7 @@ export const RUN_EXTRAS = objectOf({
   /** The services that had to be healthy after this run, but had no health check when it failed. */
   lostServices: listOf(TEXT),
   /** The health checks that still had time to pass when the wait for them was cut short, which failed the run. */
-  awaitedChecks: listOf(TEXT),
+  awaited: objectOf({ checks: listOf(TEXT), observeMs: NUMBER }),
   /** The revision at which this version was last retained without a new run. The cursors have advanced to it. */
   currentAt: REVISION,
 }, [
@@ -94,7 +94,7 @@ export const RUN_EXTRAS = objectOf({
   "hasNotBegun",
   "isRefused",
   "lostServices",
-  "awaitedChecks",
+  "awaited",
   "currentAt",
 ]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;

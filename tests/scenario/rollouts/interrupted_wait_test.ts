@@ -80,3 +80,16 @@ releaseScenario(
     match(await deployedAfter(fleet, 90_000), /FAILED/);
   },
 );
+
+releaseScenario(
+  "A run whose wait was cut short stays failed if it crashes within -observe",
+  webHosts(1),
+  async (fleet, w1) => {
+    await interrupt(fleet, w1);
+    await fleet.world.reach(() => w1.listed.get("web").isOn);
+    await fleet.world.pass(1_500);
+    w1.application.stop();
+    match(await deployedAfter(fleet, 90_000), /FAILED/);
+    await expectRollbackTo("v1", fleet, w1);
+  },
+);
