@@ -68,14 +68,14 @@ fi`;
 /**
  * Sets `$run` to this unit's runtime directory, or to "" if it has none, and `$checked` to the one that the health
  * checks read. They differ in a copy of the unit, or if a drop-in replaces the directory. Before version 240, systemd
- * doesn't set `RUNTIME_DIRECTORY`, so the unit's name decides.
+ * doesn't set `RUNTIME_DIRECTORY`, and a drop-in can override it. In both cases, the unit's name decides.
  */
 function findRuntimeDirectory(app: string): string {
   return `checked=${runtimeDirectory(app, "$1")}
 run=\${RUNTIME_DIRECTORY%%:*}
 case :$RUNTIME_DIRECTORY: in
   *:"$checked":*) run=$checked ;;
-  ::) test -d "$checked" && grep -q "/${app}-$1.service$" /proc/self/cgroup && run=$checked ;;
+  *) test -d "$checked" && grep -q "/${app}-$1.service$" /proc/self/cgroup && run=$checked ;;
 esac`;
 }
 
