@@ -59,7 +59,7 @@ complete -c serf -n '__fish_seen_subcommand_from app' -o signers -x -d 'With \'a
 complete -c serf -n '__fish_seen_subcommand_from app' -o since -x -d 'With \'logs\', show the lines from this period, such as the last 10m or 24h.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o tag -x -d 'With \'restart\', select only members with a matching tag. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o unset -x -d 'With \'env\', remove this environment variable. May be repeated.'
-complete -c serf -n '__fish_seen_subcommand_from app' -o wide -d 'With \'status\', also show uptime, restarts and recent exits. This is the default in a terminal and for JSON.'
+complete -c serf -n '__fish_seen_subcommand_from app' -o wide -d 'With \'status\', also show uptime, restarts and recent exits. This is the default for a table in a terminal.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o cluster -x -a '(__serf_clusters)' -d 'Which cluster to use, if this host belongs to several. \'default\' selects the cluster run by the plain \'serf\' systemd service. Overrides SERF_CLUSTER and SERF_RPC_ADDR.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o rpc-addr -x -d 'The agent\'s RPC address: \'host:port\' or \'unix:/path/to/socket\'. Overrides SERF_RPC_ADDR.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o rpc-auth -x -d 'The token to send if the agent uses tokens. For example, pass the value of \'rpc_auth\'. Every user on the host can see this flag\'s value. It is safer to put the token in the SERF_RPC_AUTH environment variable, or to set SERF_RPC_AUTH_FILE to the path of a file that contains the token. If you use none of these three methods, the command looks for a token in SERF_TOKEN_DIR or /run/serf.'

@@ -61,8 +61,10 @@ async function crash(web1: BootedDebian, web2: BootedDebian): Promise<void> {
     await web1.run("script -qec 'serf app status' /dev/null"),
     /^shop-web on web2 was killed by signal 11 /m,
   );
-  const [web, worker] = JSON.parse(await web1.run("serf app status -format=json")).apps[0].hosts[1].processes;
+  const [web, worker] =
+    JSON.parse(await web1.run("serf app status -wide -format=json")).apps[0].hosts[1].processes;
   deepEqual([web.restarts, web.lastExit.cause, worker.restarts], [1, "was killed by signal 11", 0]);
+  ok(!(await web1.run("serf app status -format=json")).includes("uptimeMs"));
   ok(web.uptimeMs < worker.uptimeMs);
   match(await web1.run("serf app status"), PLAIN_TABLE);
   match(await web1.run("runuser -u nobody -- serf app status -wide"), PLAIN_TABLE);

@@ -29,8 +29,8 @@ export function status(context: CommandContext, name: string): Promise<number> {
   if (name !== "") parseAppName(name);
   return withClient(context, async (client) => {
     const { apps, deployed: { down, silent, cut } } = await askForApps(client, name);
-    // Scripts that read the table rely on its columns, and expect nothing on standard error while all hosts are up.
-    const wantsDetails = flags.bool("wide") ?? (ui.isTerminal || format === "json");
+    // Scripts rely on the table's columns, and may poll too often to run a handler on every host each time.
+    const wantsDetails = flags.bool("wide") ?? (ui.isTerminal && format === "text");
     // Don't ask as a guest, because the agent would log its refusal.
     const isGuest = !client.hasToken && tokenIssuer(context) !== undefined;
     const details: Details = wantsDetails && !isGuest ? await askForDetails(client, apps) : new Map();

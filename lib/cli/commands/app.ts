@@ -121,7 +121,7 @@ const OWN_FLAGS = [
     "wide",
     "bool",
     "",
-    "With 'status', also show uptime, restarts and recent exits. This is the default in a terminal and for JSON.",
+    "With 'status', also show uptime, restarts and recent exits. This is the default for a table in a terminal.",
   ),
 ];
 
