@@ -62,6 +62,8 @@ const SEARCH_MS = 5_000;
 const WAIT_MS = 7_000;
 /** How long to collect more lines after the first one, so that a stack trace arrives in one piece. */
 const BATCH_MS = 250;
+/** Without --merge, --follow skips earlier boots. With it, journalctl would also read other machines' journals. */
+const FOLLOW = '--follow --no-tail --merge "_MACHINE_ID=$(cat /etc/machine-id)"';
 /** How many log lines to search for the failed run. */
 export const EXPLAINED_LINES = 200;
 /** After this time, an exit no longer explains why the next run fails its check. */
@@ -148,7 +150,7 @@ async function searchJournal(
     if (lines.length >= search.count) abort.abort();
     if (page.canWait && lines.length === 1) clock.arm(timer, Math.min(BATCH_MS, endMs - clock.nowMs()));
   };
-  const direction = page.canWait ? "--follow --no-tail" : isForward ? "--no-tail" : "--reverse";
+  const direction = page.canWait ? FOLLOW : isForward ? "--no-tail" : "--reverse";
   // Unlike --after-cursor, --cursor shows whether the journal still has the entry.
   const options = cursor === "" ? direction : `${direction} --cursor=${quote(cursor)}`;
   if (page.canWait) clock.arm(timer, WAIT_MS);

@@ -54,15 +54,15 @@ export function scriptsOf(app: App, program: string): Map<string, string> {
 }
 
 /**
- * Requests for `-follow`, `-since` and `serf app status` run in the background, and the agent collects their output for
- * up to 10 s. That way, a wait holds up neither other requests nor the agent's shutdown, and is not reported as slow.
+ * Requests that wait for new lines run in the background, and the agent collects their output for up to 10 s. That
+ * way, a wait holds up neither other requests nor the agent's shutdown, and is not reported as slow.
  */
 function logsScript(call: string): string {
   return `request=$(cat)
 call() {
   printf %s "$request" | ${call}}
 case $request in
-  *'"page":'* | *'"wantsStatus":'*) export ${MAY_WAIT_VARIABLE}=1; call & ;;
+  *'"isForward":true'*) export ${MAY_WAIT_VARIABLE}=1; call & ;;
   *) call ;;
 esac
 `;

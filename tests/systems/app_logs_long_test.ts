@@ -28,7 +28,7 @@ testServices(
     );
     await web1.untilSucceeds("grep v1-1500 /root/out");
     await web2.run(`${DOWNGRADE} && echo ${secret} | serf init -join=- && systemctl restart serf && ${ADD}`);
-    for (const step of [mixedVersions, upgrade, crash, restarts, quietHost, downgrade]) {
+    for (const step of [mixedVersions, upgrade, crash, restarts, reboot, quietHost, downgrade]) {
       await step(
         web1,
         web2,
@@ -82,6 +82,22 @@ async function restarts(web1: BootedDebian, web2: BootedDebian): Promise<void> {
     equal(await web1.run(followed), journal);
   }
   await web1.run("grep 'web2 web .*exited with code 139' /root/out && ! grep -E 'missing|Skipped' /root/err");
+}
+
+/** The follower is paused, so it has to read the worker's last lines from the previous boot. */
+async function reboot(web1: BootedDebian, web2: BootedDebian): Promise<void> {
+  const count = "grep -c 'web2 worker .*v2-1500' /root/out";
+  const before = Number(await web1.run(count));
+  await web1.run("systemctl kill -s STOP follow");
+  await web2.run("echo web2 >/etc/hostname; systemctl start shop-worker");
+  await web2.untilSucceeds(`test $(journalctl -u shop-worker | grep -c v2-1500) = ${before + 1}`);
+  await web2.try("systemctl reboot");
+  await web2.untilRebooting();
+  await web2.bootAgain();
+  await web1.run("systemctl kill -s CONT follow");
+  await web1.untilSucceeds(`test $(${count}) = ${before + 2}`);
+  await web1.run("! grep missing /root/err");
+  await web2.run("systemctl stop shop-worker");
 }
 
 async function quietHost(web1: BootedDebian, web2: BootedDebian): Promise<void> {

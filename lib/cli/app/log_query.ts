@@ -21,6 +21,7 @@ import { orFail } from "../command.ts";
 /** The most lines to fetch from one host. */
 export const HISTORY_LINES_MAX = 10_000;
 const PAGES_MAX = 40;
+const QUOTED_LENGTH_MAX = 200;
 const TIMEOUT_NS = 10_000_000_000n;
 
 export type Request = Omit<LogsRequest, "isExplanation">;
@@ -48,8 +49,9 @@ export class Answers {
     // The handler's shell can print a warning first, for example about a locale that isn't installed.
     const json = new TextDecoder().decode(payload).trimEnd().split("\n").at(-1)!;
     const answer = readStored(LOGS_ANSWER, attempt(() => JSON.parse(json)));
-    if (answer === undefined) this.failures.set(from, "its response is not a log");
-    else this.byMember.set(from, this.#filtered(answer));
+    if (answer === undefined) {
+      this.failures.set(from, `its response is not a log: ${json.slice(0, QUOTED_LENGTH_MAX)}`);
+    } else this.byMember.set(from, this.#filtered(answer));
   }
 
   /** Applies `-exclude` and `-since` locally, because older hosts ignore them and send as many lines as they can. */

@@ -161,7 +161,7 @@ Deno.test("serf app logs merges the lines of all hosts by time, and says which l
   ]);
   deepEqual(err.split("\n"), [
     "No response from web3",
-    "No log from web4: its response is not a log",
+    "No log from web4: its response is not a log: hello",
     "Only the last 1 lines from web2 fit in its response. Use journalctl on that host",
     "",
   ]);
