@@ -78,7 +78,9 @@ async function restarts(web1: BootedDebian, web2: BootedDebian): Promise<void> {
     await host.run("systemctl stop shop-worker && journalctl --sync");
     const journal = await host.run("journalctl -o cat _SYSTEMD_UNIT=shop-worker.service");
     const followed = `sed -n 's/^[^ ]*  ${name} worker  *//p' /root/out`;
-    await web1.untilSucceeds(`test $(${followed} | wc -l) -ge ${journal.split("\n").length - 1}`);
+    await web1.untilSucceeds(`test $(${followed} | wc -l) -ge ${journal.split("\n").length - 1}`)
+      // The comparison below shows which lines are missing.
+      .catch(async () => console.error(await web1.run("cat /root/err")));
     equal(await web1.run(followed), journal);
   }
   await web1.run("grep 'web2 web .*exited with code 139' /root/out && ! grep -E 'missing|Skipped' /root/err");

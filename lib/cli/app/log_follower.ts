@@ -109,7 +109,11 @@ export class LogFollower {
     const page = cursor === undefined ? { sinceUs } : { cursor, isForward: true };
     const send = cursor === undefined && host.fullPages === 0 ? askForHistory : ask;
     const result = await send(client, app, pageRequest(process, search, page), [name])
-      .then(({ byMember, failures }) => byMember.get(name) ?? failures.get(name), errorText);
+      .then(
+        ({ byMember, failures, interrupted }) =>
+          interrupted.has(name) ? undefined : byMember.get(name) ?? failures.get(name),
+        errorText,
+      );
     if (typeof result !== "object") return await this.#onFailure(host, client, result);
     const answer = result.page === undefined ? { ...result, lines: [] } : result;
     const pauseMs = this.#advance(host, answer);

@@ -33,6 +33,8 @@ export class Answers {
   /** The members that don't have the application. */
   readonly #declined = new Set<string>();
   readonly failures = new Map<string, string>();
+  /** The members that stopped responding before they had sent their older lines. */
+  readonly interrupted = new Set<string>();
   readonly #request: Request;
 
   /** @param named the members given with `-node`. A reply is expected from each, even if no such member exists. */
@@ -131,7 +133,10 @@ export const askForHistory: typeof ask = async (client, app, request, nodes) => 
       const rest = { ...search, count: search.count - lines.length };
       const next = pageRequest(process, rest, { ...page, cursor: oldest.page.next });
       const older = (await ask(client, app, next, [member])).byMember.get(member);
-      if (older?.page === undefined) break;
+      if (older?.page === undefined) {
+        answers.interrupted.add(member);
+        break;
+      }
       [oldest, lines] = [older, [...older.lines, ...lines]];
     }
     answers.byMember.set(member, {

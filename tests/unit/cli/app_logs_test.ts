@@ -213,3 +213,16 @@ Deno.test("app logs reads a response that follows a warning from the host's shel
   web1.log(["one"]);
   deepEqual((await history(50)).byMember.get("web1").lines.map(({ text }) => text), ["one"]);
 });
+
+Deno.test("app logs -follow starts over if a new host restarts while it is sending its earlier lines", async () => {
+  const { add, follow, pass } = cluster();
+  const started = follow();
+  await pass(1);
+  await started;
+  const web2 = add("web2");
+  const respond = web2.respond.bind(web2);
+  const lines = Array.from({ length: 3_000 }, (_, index) => `line${index}`);
+  web2.respond = (request) => web2.requests === 2 ? "" : respond(request);
+  web2.log(lines);
+  deepEqual(await pass(20), [lines, ""]);
+});
