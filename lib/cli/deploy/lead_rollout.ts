@@ -155,7 +155,7 @@ async function run(
  * @param plan the plan of the automatic rollback if there was one, or else of the rollout.
  */
 async function warnOfOtherValue(
-  { platform: { ui } }: CommandContext,
+  { flags, platform: { ui } }: CommandContext,
   { name, payload, retain, keepFiles, filterNodes, filterTags }: Request,
   plan: RolloutPlan,
   exitCode: number,
@@ -173,10 +173,9 @@ async function warnOfOtherValue(
   const mayBeInstalled = installed.includes(undefined) || installed.includes(value.payload);
   const isOnAllHosts = exitCode !== 1 && filterNodes.length + filterTags.size === 0;
   if (wayBack?.keepsBadValue || !mayBeInstalled || isOnAllHosts && isOtherSetRetained) {
-    const deployed = {
-      payload: encodeBase64(payload),
-      hasFiles: keepFiles || isOtherSetRetained !== undefined,
-    };
+    // Older leaders don't set `isOtherSetRetained`, so the flags count too.
+    const hasFiles = isOtherSetRetained !== undefined || keepFiles || flags.get("file") !== undefined;
+    const deployed = { payload: encodeBase64(payload), hasFiles };
     ui.err(`${stillRetainedText(value, isOnAllHosts ? deployed : undefined)}\n`);
   }
 }
