@@ -52,7 +52,9 @@ export class ExtraFile {
   /** See {@linkcode LineFile.save}. */
   save(): Promise<string> {
     return this.#file?.save() ??
-      Promise.resolve("the agent has no snapshot, or could not open SNAPSHOT.extra");
+      Promise.resolve(
+        "the agent has no snapshot, or could not open SNAPSHOT.extra. Fix that, and restart it",
+      );
   }
 
   close(): void {

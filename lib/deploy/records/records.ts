@@ -188,7 +188,9 @@ export class Records {
 
   /** @returns the reason why the records may not survive a power failure, or "" if they are safely on disk. */
   async save(): Promise<string> {
-    if (this.#file === undefined) return "the agent has no snapshot, or could not open SNAPSHOT.deployed";
+    if (this.#file === undefined) {
+      return "the agent has no snapshot, or could not open SNAPSHOT.deployed. Fix that, and restart it";
+    }
     // Save the extra fields too. Without them, a run would appear to have had no files.
     const faults = await Promise.all([this.#file.save(), this.#options.extras.save()]);
     return faults[0] || faults[1];
