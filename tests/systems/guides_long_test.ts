@@ -160,6 +160,7 @@ async function restoreAfterRollback(site) {
   await deployBlog(site, "b3", "three");
   await lb.run("serf rollback -observe=0 blog");
   await replaceOnlyHost(site);
+  await restoreRecords(site);
   await chooseVersion(site, "rollout", "b2");
   await expectBlog(site, "b2", "two");
   await expectVersion(site, "v3", "third");
@@ -172,6 +173,7 @@ async function restoreAfterSecretRollback(site) {
   await backUpOnlyHost(site);
   await lb.run("serf rollback -observe=0 blog");
   await replaceOnlyHost(site);
+  await restoreRecords(site);
   const [_newer, older] = (await lb.run("serf deployed -history blog")).match(/b2@\w+/g);
   await chooseVersion(site, "rollback", older);
   await expectBlog(site, "b2", "two");
@@ -211,6 +213,17 @@ async function replaceOnlyHost({ lb, webs: [host] }): Promise<void> {
   await lb.untilSucceeds(AWAITS_FILES);
   await lb.untilSucceeds("serf app status shop | grep -E 'web1 .* ok +web +passing'");
   await runBlock(host, "service", "var/lib/serf/snapshot.files", backup);
+}
+
+async function restoreRecords({ lb, webs: [host] }): Promise<void> {
+  await lb.untilSucceeds(AWAITS_FILES);
+  await lb.untilSucceeds("serf app status shop | grep -E 'web1 .* ok +web +passing'");
+  await runBlock(
+    host,
+    "service",
+    "snapshot.deployed var/lib/serf/snapshot.extra",
+    "BACKUP=$(ls serf-*.tar.gz)",
+  );
   await host.run("serf app add blog");
 }
 
