@@ -7,7 +7,15 @@ import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { sleep } from "../../support/timing.ts";
 import type { CommandContext } from "../command.ts";
 import { connectToAgent } from "../rpc_options.ts";
-import { ask, askForHistory, HISTORY_LINES_MAX, mergedText, pageRequest, sourceWidth } from "./log_query.ts";
+import {
+  type Answers,
+  ask,
+  askForHistory,
+  HISTORY_LINES_MAX,
+  mergedText,
+  pageRequest,
+  sourceWidth,
+} from "./log_query.ts";
 
 /** How often to look for new hosts, and to reconnect to the agent. */
 const SCAN_MS = 1_000;
@@ -35,6 +43,8 @@ interface Host {
   cursor?: string | undefined;
   sinceUs: number;
   fullPages: number;
+  /** The processes in the last response. The cursor has moved past the lines of any others. */
+  processes?: string;
   /** The last problem that was reported, or "" if there is none. */
   problem: string;
 }
@@ -108,14 +118,22 @@ export class LogFollower {
     const search = { exclude, count: HISTORY_LINES_MAX };
     const page = cursor === undefined ? { sinceUs } : { cursor, isForward: true };
     const send = cursor === undefined && host.fullPages === 0 ? askForHistory : ask;
-    const result = await send(client, app, pageRequest(process, search, page), [name])
-      .then(
-        ({ byMember, failures, interrupted }) =>
-          interrupted.has(name) ? undefined : byMember.get(name) ?? failures.get(name),
-        errorText,
-      );
+    const resultIn = ({ byMember, failures, interrupted, warnings }: Answers) => {
+      if (interrupted.has(name)) return "it did not send its earlier lines";
+      const isSilent = cursor === undefined && warnings.length > 0;
+      return byMember.get(name) ?? failures.get(name) ?? (isSilent ? "it did not respond" : undefined);
+    };
+    const result = await send(client, app, pageRequest(process, search, page), [name]).then(
+      resultIn,
+      errorText,
+    );
     if (typeof result !== "object") return await this.#onFailure(host, client, result);
     const answer = result.page === undefined ? { ...result, lines: [] } : result;
+    if (host.processes !== undefined && host.processes !== answer.processes.join()) {
+      this.#warn(
+        `Lines from ${name} may be missing, because its list of processes changed. Use -since to see them`,
+      );
+    }
     const pauseMs = this.#advance(host, answer);
     if (answer.page?.hasGap) {
       this.#warn(`Lines from ${name} may be missing, because its journal has dropped older entries`);
@@ -135,7 +153,7 @@ export class LogFollower {
     await sleep(clock, 2 * SCAN_MS);
     if (this.#client !== client) return 0;
     if (why !== undefined) this.#report(host, `No log from ${name}: ${why}. Retrying`);
-    // A member that has never responded may just have a service with a similar name, such as `shop-db`.
+    // A member that declines its first request may just have a service with a similar name, such as `shop-db`.
     else if (host.cursor !== undefined) this.#report(host, `No response from ${name}. Retrying`);
     // A query for a member that is down would be gossiped to the whole cluster.
     while (ui.isOpen && !this.#live.has(name)) await sleep(clock, SCAN_MS);
@@ -146,6 +164,7 @@ export class LogFollower {
   #advance(host: Host, { processes, lines, isCut, page }: LogsAnswer): number {
     const { name } = host;
     const width = sourceWidth(name, processes, this.selection.process);
+    host.processes = processes.join();
     this.#width = Math.max(this.#width, width);
     if (lines.length > 0) host.sinceUs = lines.at(-1)!.atUs + 1;
     if (page === undefined) {

@@ -224,5 +224,24 @@ Deno.test("app logs -follow starts over if a new host restarts while it is sendi
   const lines = Array.from({ length: 3_000 }, (_, index) => `line${index}`);
   web2.respond = (request) => web2.requests === 2 ? "" : respond(request);
   web2.log(lines);
-  deepEqual(await pass(20), [lines, ""]);
+  deepEqual(await pass(20), [
+    lines,
+    "No log from web2: it did not send its earlier lines. Retrying\nNow following web2\n",
+  ]);
+});
+
+Deno.test("app logs -follow warns once when a host's list of processes changes", async () => {
+  const { web1, follow, pass } = cluster();
+  await follow();
+  const respond = web1.respond.bind(web1);
+  web1.respond = async (request) => (await respond(request)).replace('["web"]', '["web","worker"]');
+  match((await pass(30))[1], /^Lines from web1 may be missing, because its list of processes changed\..*\n$/);
+});
+
+Deno.test("app logs -follow names a new host that does not respond", async () => {
+  const { add, follow, pass } = cluster();
+  await follow();
+  const web2 = add("web2");
+  web2.respond = () => web2.state = "down";
+  equal((await pass(30))[1], "No log from web2: it did not respond. Retrying\n");
 });
