@@ -10,7 +10,7 @@ import { downloadWithDependencies } from "./downloads.ts";
 
 const [ADD_SHOP, _PROCFILE, DEPLOY, LOGS, ADD_BLOG, HTTPS, KEEP_ASSETS, STICKY, ...OTHERS] = codeBlocks(
   await readDocument("docs/apps.md"),
-).filter(({ notRun }) => !/(?:app_(?:daily|run|single_host)|guides)_long_test/.test(notRun));
+).filter(({ notRun }) => !/(?:app_(?:daily|env|results|run|single_host)|guides)_long_test/.test(notRun));
 const NAMES = ["lb", "web1", "web2", "web3"];
 const DATA = "/var/lib/serf-apps/shop/data";
 const ROLLOUT = "cd /root; serf rollout -retain -auto-rollback -observe=1s -file=app.tar.gz";
@@ -70,9 +70,14 @@ testServices(
     await web1.run("curl -fsS -H 'Content-Type: text/plain' -d picture http://127.0.0.1:8080/uploads");
 
     await startLoad(lb);
+    await lb.run("systemd-run -u follow sh -c 'exec serf app logs -f -n=1 shop web >/root/followed'");
     await changedSecret(lb, web1);
     await failedPreparations(lb, web1);
     await crash(lb, web1);
+    await lb.untilSucceeds(
+      "grep 'web2 web .*serf: starting v1' /root/followed && grep 'serf: exited' /root/followed",
+    );
+    await lb.run("systemctl stop follow");
     await reboot(lb, web1);
     await join(web3);
     await newHost(lb, web3);
@@ -162,7 +167,7 @@ async function changedSecret(lb: BootedDebian, web1: BootedDebian): Promise<void
   await untilAnswered(lb, "v1 s3cret#1 web1", "v1 s3cret#1 web2");
   const blog = await web1.run("systemctl show -P InvocationID blog-web");
   await lb.run("cd /root; cp shop.tar.gz app.tar.gz; echo DATABASE_PASSWORD=changed >.env");
-  match(await lb.run(`${ROLLOUT} -file=.env shop v1`), /^Done: 2 ok\. Retained$/m);
+  match(await web1.run("serf app env shop DATABASE_PASSWORD=changed"), /^Done: 2 ok\. Retained$/m);
   equal(await web1.run("systemctl show -P InvocationID blog-web"), blog);
 }
 
