@@ -8,7 +8,7 @@ const ADD = "serf app add shop web=8080/ worker";
 const RUNS = "systemctl show -P InvocationID shop-web shop-worker";
 const PAGE = "busybox wget -qO- http://127.0.0.1:8080";
 const PROCFILE =
-  `${WEB}worker: trap 'echo stopped $(cat index.html) >>"$DATA_DIR/log"; exit' TERM; sleep infinity & wait\n`;
+  `${WEB}worker: v=$(cat index.html); trap 'echo stopped $v >>"$DATA_DIR/log"; exit' TERM; sleep infinity & wait\n`;
 
 testHost(
   "an application keeps running and deploys after an upgrade and a downgrade",
