@@ -10,7 +10,7 @@ import { StateFile } from "../base/state_file.ts";
 import { Timer } from "../base/timer_heap.ts";
 import { DRAIN, SERVICE_CHECK } from "../report/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";
-import type { DiskWatch } from "../support/disk_watch.ts";
+import type { DiskWatch, WatchedStorage } from "../support/disk_watch.ts";
 import { stateFileAdvice } from "../support/storage_advice.ts";
 
 const REPORTED = { serviceChecks: listOf(SERVICE_CHECK), drainedAtMs: NUMBER, drains: listOf(DRAIN) };
@@ -39,9 +39,10 @@ export class CheckFile {
   /** The services listed in the file when it was opened, regardless of the file's age. */
   savedServices: readonly string[] = [];
   readonly #platform: CheckFilePlatform;
-  readonly #heartbeat = new Timer(() => this.save());
+  readonly #heartbeat = new Timer(() => void this.#onHeartbeat());
   #hasLeft = false;
   readonly #logger: Logger;
+  #storage: WatchedStorage | undefined = undefined;
   #file: StateFile | undefined = undefined;
   /** Why the file could not be opened, or why the last write failed. */
   #fault: Error | undefined = undefined;
@@ -68,6 +69,7 @@ export class CheckFile {
     const { savedAt, ...saved } = repair(SAVED, json);
     this.saved = savedAt === undefined || this.#isRecent(savedAt) ? saved : { ...saved, serviceChecks: [] };
     this.savedServices = [...new Set(saved.serviceChecks.flatMap(({ tags }) => Object.keys(tags)))];
+    this.#storage = storage;
     this.#file = new StateFile(this.#platform.clock, storage, {
       flushMs: 0,
       content: () =>
@@ -98,6 +100,13 @@ export class CheckFile {
     this.#platform.clock.disarm(this.#heartbeat);
     this.#file?.close();
     this.#file = undefined;
+  }
+
+  /** A heartbeat saves no change, so it must not undo a purge. */
+  async #onHeartbeat(): Promise<void> {
+    this.#platform.clock.arm(this.#heartbeat, HEARTBEAT_MS);
+    const mayBePurged = this.#storage?.mayBePurged?.();
+    if (!mayBePurged || !await mayBePurged) this.save();
   }
 
   #now(): [wallMs: number, uptimeMs: number] {

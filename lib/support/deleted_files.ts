@@ -43,6 +43,12 @@ export class DeletedFiles {
       .map(([path]) => path);
   }
 
+  /** Whether a file is missing while a handler is running, which may have deleted it on purpose. */
+  mayBePurged(path: string): Promise<boolean> | false {
+    return this.#mustWait() && this.#files.get(path)?.findMissing().then((missing) => missing === "file") ||
+      false;
+  }
+
   add(path: string, file: Pick<WatchedFile, "findMissing" | "rewrite">): void {
     this.#files.set(path, { ...file, missing: undefined, sightings: 0 });
   }

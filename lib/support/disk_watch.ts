@@ -23,6 +23,11 @@ const FINISH_MS = 5_000;
 const LOG_BURST = 10;
 const LOG_PER_SECOND = 1 / 60;
 
+export interface WatchedStorage extends Storage {
+  /** See {@linkcode DeletedFiles.mayBePurged}. */
+  mayBePurged?(): Promise<boolean> | false;
+}
+
 /**
  * Knows which writes are in progress. So it can name a slow or full disk in reports, and can wait for the last
  * writes. Each map has at most one entry for each file.
@@ -53,7 +58,7 @@ export class DiskWatch {
   }
 
   /** Like {@linkcode Platform.openStorage}, and watches the writes. */
-  async open(path: string, options?: StorageOptions): Promise<Storage> {
+  async open(path: string, options?: StorageOptions): Promise<WatchedStorage> {
     const mayRecreate = () => this.deleted.mayRecreate();
     const storage = await this.#platform.openStorage(path, { ...options, mayRecreate }).catch((error) => {
       this.#onResult(path, error, true);
@@ -72,6 +77,7 @@ export class DiskWatch {
         });
       },
       onDeleted: (rewrite) => findMissing && this.deleted.add(path, { findMissing, rewrite }),
+      mayBePurged: () => this.deleted.mayBePurged(path),
       close: () => {
         this.deleted.remove(path);
         storage.close();

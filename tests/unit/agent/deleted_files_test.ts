@@ -152,6 +152,24 @@ Deno.test("Files stay deleted while a handler runs, and long enough afterwards t
   equal(host.missing.size, 0);
 });
 
+Deno.test("While a handler runs, the saved health checks are refreshed unless their file was deleted", async () => {
+  const host = new Host();
+  host.files.set("/c.json", JSON.stringify({ checks: [{ tags: { web: "80" }, tcp: "127.0.0.1:80" }] }));
+  const { agent } = await create({ eventHandlers: ["user=work"], configPaths: ["/c.json"] }, host);
+  agent.userEvent("work", null, false);
+  await inTime(host, agent.hostServices.drain(true));
+  await host.pass(30);
+  const before = host.text("/s.checks");
+  await host.pass(61);
+  ok(host.text("/s.checks") !== before);
+  host.delete(["/s.checks"]);
+  await host.pass(130);
+  equal(host.missing.size, 1);
+  host.scripts[0].end();
+  await host.pass(21);
+  match(host.text("/s.checks"), /drain/i);
+});
+
 Deno.test("A drain is saved while a handler runs, even if its file was deleted", async () => {
   const host = new Host();
   host.files.set("/c.json", JSON.stringify({ checks: [{ tags: { web: "80" }, tcp: "127.0.0.1:80" }] }));
