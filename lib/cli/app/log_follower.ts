@@ -145,7 +145,7 @@ export class LogFollower {
     return pauseMs;
   }
 
-  /** @param why undefined if the host is silent or has no handler. @returns the pause before the next request. */
+  /** @param why undefined if a followed host is silent, or a host has no handler. @returns the pause before the next request. */
   async #onFailure(host: Host, client: RpcClient, why: string | undefined): Promise<number> {
     const { ui, clock } = this.context.platform;
     const { name } = host;
