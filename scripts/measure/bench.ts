@@ -1,6 +1,6 @@
 /**
  * Measures this project's agent and HashiCorp's in turns. Prints the medians and their ratios, and marks each missed
- * goal. A missed goal does not change the exit code.
+ * goal. A missed goal does not change the exit code. Set SERF_BINARY to measure another executable than dist/serf.
  *
  *     deno task bench [--against PATH|NAME] [--run-with-deno] [--quick] [--only GROUP,...] [--markdown]
  */
