@@ -58,7 +58,7 @@ Deno.test("withPeers() fails when HashiCorp's agent panics repeatedly, and repor
   equal(attempts, 3);
 });
 
-Deno.test("withPeers() does not repeat a test after a panic of our agent, or after a panic that our packets can cause", async () => {
+Deno.test("withPeers() does not retry a test after a crash that our code may have caused", async () => {
   const ends = [
     ["panic: send on closed channel", false],
     ["panic: runtime error: index out of range [3]", true],

@@ -2,7 +2,7 @@ import { deepEqual } from "../../support/assert.ts";
 import { assertCeilings, ceilingOf, SMALL } from "./ceilings.ts";
 import { sized } from "../../support/size.ts";
 
-Deno.test("truth: while all stories overlap, no kind of wrong report occurs more often than allowed", () => {
+Deno.test("truth: wrong reports stay within their limits when all the stories run at once", () => {
   assertCeilings(SMALL, 1, sized(3, 12));
 });
 

@@ -165,7 +165,7 @@ Deno.test("no message shows an argument that can be a secret", async () => {
   );
 });
 
-Deno.test("a command warns about an argument that it ignores, and about a flag that it does not read as a flag", async () => {
+Deno.test("a command warns about ignored arguments and misplaced flags", async () => {
   const cases: [string[], string][] = [
     [["members", "web1"], "'serf members' ignores the argument 'web1'"],
     [["members", "-name", "-detailed"], "'-detailed' was read as the value of the flag before it"],

@@ -166,7 +166,7 @@ Deno.test("HashiCorp's agents are never asked for a command that they would log 
   ok(!agent.commands.some((command) => command === "report" || command === "diagnose"));
 });
 
-Deno.test("doctor: the exit codes are those of monitoring plugins", async () => {
+Deno.test("doctor: the exit codes follow the convention for monitoring plugins", async () => {
   const cases: readonly [Finding[], number, RegExp][] = [
     [[], 0, /^No problems found\.\n$/],
     [[finding("warning")], 1, /^1 warning\n\nWARNING: b \(/],

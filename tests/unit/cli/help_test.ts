@@ -54,7 +54,7 @@ Deno.test("every command's help contains its name and all its flags, and fits in
   }
 });
 
-Deno.test("the usage lines and flags in the help are those of HashiCorp's Serf", async () => {
+Deno.test("the usage lines and flags in the help match HashiCorp's Serf", async () => {
   const common = ["-cluster=name", "-rpc-addr=127.0.0.1:7373", '-rpc-auth=""'];
   const known: Record<string, [usage: string, flags: string[]]> = {
     "force-leave": ["Usage: serf force-leave [options] name", [...common, "-prune"]],

@@ -76,7 +76,7 @@ Deno.test("stop() cancels suspicion timers and pending callbacks", () => {
   equal(list.length, 0);
 });
 
-Deno.test("nodeCount counts all nodes, aliveCount those that are alive or suspect", () => {
+Deno.test("nodeCount counts all nodes, and aliveCount counts only alive and suspect nodes", () => {
   const world = new World({ options: { ...QUIET.options, refutableDeaths: false } });
   world.addNode("a", 2);
   world.addNode("b", 3);

@@ -36,7 +36,7 @@ Deno.test("decodeRequestHeader() returns the encoded header, with any sequence n
   }
 });
 
-Deno.test("decodeRequestHeader() gives missing fields their zero values, not those of the previous header", () => {
+Deno.test("decodeRequestHeader() gives missing fields their zero values, not the previous header's values", () => {
   const header = { command: "leave", seq: 9 as headers.Seq };
   headers.decodeRequestHeader(reader(bytes(0x80)), header);
   deepEqual(header, { command: "", seq: 0 });

@@ -150,7 +150,7 @@ Deno.test("readSettings() has a default for every option", () => {
   deepEqual(settings.startJoin, []);
 });
 
-Deno.test("readSettings() lists the handlers of the files before those of the flags", () => {
+Deno.test("readSettings() lists handlers from config files before handlers from flags", () => {
   const files = { "/c": '{"event_handlers":["one","user=two"]}' };
   const { settings } = read({ eventHandlers: ["three"], configPaths: ["/c"] }, { files });
   deepEqual(settings.eventHandlers.map(({ script }) => script), ["one", "two", "three"]);

@@ -127,7 +127,7 @@ Deno.test("ExchangeServer: a reply reaches a peer that sent more than its reques
   }
 });
 
-Deno.test("ExchangeServer closes the connection after a late reply with endsStream, without a receipt", async () => {
+Deno.test("ExchangeServer closes the connection as soon as it has sent a deferred reply that sets endsStream", async () => {
   const world = new World("127.0.0.1");
   const conn = await world.dial();
   try {
