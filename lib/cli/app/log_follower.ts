@@ -44,7 +44,7 @@ interface Host {
   sinceUs: number;
   fullPages: number;
   /** The processes in the last response. The cursor has moved past the lines of any others. */
-  processes?: string;
+  processes: readonly string[];
   /** The last problem that was reported, or "" if there is none. */
   problem: string;
 }
@@ -102,7 +102,7 @@ export class LogFollower {
 
   async #follow(name: string, printed?: LogsAnswer): Promise<void> {
     const { ui, clock } = this.context.platform;
-    const host: Host = { name, sinceUs: this.selection.sinceUs, fullPages: 0, problem: "" };
+    const host: Host = { name, sinceUs: this.selection.sinceUs, fullPages: 0, processes: [], problem: "" };
     this.#followed.add(name);
     let pauseMs = printed === undefined ? 0 : this.#advance(host, printed);
     while (ui.isOpen) {
@@ -129,7 +129,8 @@ export class LogFollower {
     );
     if (typeof result !== "object") return await this.#onFailure(host, client, result);
     const answer = result.page === undefined ? { ...result, lines: [] } : result;
-    if (host.processes !== undefined && host.processes !== answer.processes.join()) {
+    const changed = new Set(host.processes).symmetricDifference(new Set(answer.processes));
+    if (cursor !== undefined && [...changed].some((each) => this.#isSelected(each))) {
       this.#warn(
         `Lines from ${name} may be missing, because its list of processes changed. Use -since to see them`,
       );
@@ -164,7 +165,7 @@ export class LogFollower {
   #advance(host: Host, { processes, lines, isCut, page }: LogsAnswer): number {
     const { name } = host;
     const width = sourceWidth(name, processes, this.selection.process);
-    host.processes = processes.join();
+    host.processes = processes;
     this.#width = Math.max(this.#width, width);
     if (lines.length > 0) host.sinceUs = lines.at(-1)!.atUs + 1;
     if (page === undefined) {

@@ -72,10 +72,10 @@ function cluster() {
   };
   const history = (count, sinceUs = 0, nodes = []) =>
     askForHistory(client, "shop", pageRequest("", { exclude: [], count }, { sinceUs }), nodes);
-  const follow = async (nodes = []) => {
+  const follow = async (nodes = [], process = "") => {
     const selection = {
       app: "shop",
-      process: "",
+      process,
       nodes,
       exclude: ["/health"],
       sinceUs: fake.clock.wallMs() * 1_000,
@@ -236,6 +236,26 @@ Deno.test("app logs -follow warns once when a host's list of processes changes",
   const respond = web1.respond.bind(web1);
   web1.respond = async (request) => (await respond(request)).replace('["web"]', '["web","worker"]');
   match((await pass(30))[1], /^Lines from web1 may be missing, because its list of processes changed\..*\n$/);
+});
+
+Deno.test("app logs -follow does not warn about a changed list of processes if no line can be missing", async () => {
+  for (
+    const { selected = "", isOld = false, changed } of [
+      { changed: '["worker","web"]' },
+      { changed: '["web"]', selected: "web" },
+      { changed: '["web"]', isOld: true },
+    ]
+  ) {
+    const { web1, follow, pass } = cluster();
+    const respond = web1.respond.bind(web1);
+    let processes = '["web","worker"]';
+    web1.respond = async (request) => (await respond(request)).replace('["web"]', processes);
+    web1.isOld = isOld;
+    await follow([], selected);
+    processes = changed;
+    equal((await pass(40))[1], "");
+    ok(web1.requests > 1);
+  }
 });
 
 Deno.test("app logs -follow names a new host that does not respond", async () => {
