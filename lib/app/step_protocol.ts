@@ -12,9 +12,10 @@
  */
 import { concatBytes } from "../base/bytes.ts";
 import { attempt } from "../base/attempt.ts";
+import { errorText } from "../base/error_text.ts";
 import { readStored, type Schema } from "../base/schema.ts";
-import type { StreamConnection } from "../platform/platform.ts";
-import { AppError } from "./app.ts";
+import type { ClientPlatform, StreamConnection } from "../platform/platform.ts";
+import { AppError, socketPath, type Step } from "./app.ts";
 import { TEXT_BYTES_MAX } from "./saved_text.ts";
 
 const SEND = 0x05;
@@ -24,6 +25,13 @@ const NEWLINE = 0x0a;
 const REQUEST_BYTES_MAX = 2 * TEXT_BYTES_MAX;
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** Connects to a step's socket, which makes systemd start the step. @throws {AppError} */
+export function dialStep(app: string, step: Step, platform: ClientPlatform): Promise<StreamConnection> {
+  return platform.dialUnix(socketPath(app, step)).catch((error) => {
+    throw new AppError(`Rerun 'serf app add ${app}' on this host: ${errorText(error)}`);
+  });
+}
 
 /**
  * Runs the handler's side of the protocol.

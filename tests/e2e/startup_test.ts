@@ -78,6 +78,30 @@ testOurs("e2e: the frequent commands load no module of Node.js", (ours) =>
     await Deno.remove(directory, { recursive: true });
   }));
 
+testOurs("e2e: both sides of an application's logs step start without node:process", async (ours) => {
+  const directory = await Deno.makeTempDir();
+  const entry = { MESSAGE: "hello", _SYSTEMD_UNIT: "absent-web.service", __REALTIME_TIMESTAMP: "1" };
+  const journalctl = `#!/bin/sh\necho '${JSON.stringify(entry)}'\nexec sleep 600\n`;
+  await Deno.writeTextFile(`${directory}/journalctl`, journalctl, { mode: 0o755 });
+  const env = {
+    DENO_LOG_LAZY_LOAD: "1",
+    PATH: `${directory}:${Deno.env.get("PATH")}`,
+    REQUEST: JSON.stringify({
+      process: "",
+      count: 1,
+      isExplanation: false,
+      search: { exclude: [], count: 1 },
+    }),
+  };
+  for (const [side, code, output] of [["call", 1, /^Rerun 'serf app add absent'/], ["serve", 0, /"hello"/]]) {
+    const line = `echo "$REQUEST" | "$0" app ${side} absent logs web`;
+    const result = await runCommand("/bin/sh", ["-c", line, ours], { env });
+    match(result.stdout, output);
+    deepEqual([result.code, result.stderr.includes("node:process")], [code, false]);
+  }
+  await Deno.remove(directory, { recursive: true });
+});
+
 testOurs(
   "e2e: an agent starts without node:module, which loads 50 other modules",
   (ours) =>

@@ -2,20 +2,17 @@
  * Implements `serf app call` and `serf app serve`, the client and server for an application's deployment steps. An
  * event handler runs the client, and a systemd unit runs the server. The two communicate over a socket.
  */
-import { parseApp, parseAppName, socketPath, stateDirectory, type Step, STEPS } from "../../app/app.ts";
+import { parseApp, parseAppName, stateDirectory, type Step, STEPS } from "../../app/app.ts";
 import { prepare, switchVersion } from "../../app/deploy_steps.ts";
-import { EXPLAINED_LINES, LOGS_REQUEST, type LogsRequest, serveLogs } from "../../app/journal.ts";
-import { MAY_WAIT_VARIABLE } from "../../app/scripts.ts";
 import { chunksOf, type Deployment, readSentFiles } from "../../app/sent_files.ts";
-import { Caller, callStep, standardChannel } from "../../app/step_protocol.ts";
+import { Caller, callStep, dialStep, standardChannel } from "../../app/step_protocol.ts";
 import { Versions } from "../../app/versions.ts";
-import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { printableLine } from "../../base/printable.ts";
 import { serviceInNotice } from "../../base/restart_notice.ts";
-import { repair } from "../../base/schema.ts";
 import type { Platform } from "../../platform/platform.ts";
-import { type CommandContext, CommandFailure, orFail, UsageFailure } from "../command.ts";
+import { type CommandContext, CommandFailure, UsageFailure } from "../command.ts";
+import { runLogsStep } from "./logs_step.ts";
 
 type Context = CommandContext<Platform>;
 
@@ -24,11 +21,10 @@ const LABEL_LENGTH_MAX = 64;
 /** @param args the step name. A health check's `explain` command passes `logs` followed by the process name. */
 export async function call({ platform }: Context, app: string, args: readonly string[]): Promise<number> {
   const step = parseStep(args[0]);
-  const path = socketPath(parseAppName(app), step);
-  const [request, archive] = step === "logs"
-    ? [await logsRequest(args[1], platform), []]
-    : await deploymentRequest(platform);
-  const connection = await orFail(`Rerun 'serf app add ${app}' on this host`, platform.dialUnix(path));
+  if (step === "logs") return await runLogsStep(platform, "call", app, args.slice(1));
+  const name = parseAppName(app);
+  const [request, archive] = await deploymentRequest(platform);
+  const connection = await dialStep(name, step, platform);
   const callWith = (print: (text: string) => void) => callStep(connection, request, archive, print);
   const isOk = step === "switch"
     ? await callSwitch(callWith, platform.ui)
@@ -61,19 +57,12 @@ async function callSwitch(
 /** @param args the step name, followed by this host's processes. */
 export async function serve({ platform }: Context, name: string, args: readonly string[]): Promise<number> {
   const step = parseStep(args[0]);
+  if (step === "logs") return await runLogsStep(platform, "serve", name, args.slice(1));
   const app = parseApp(name, args.slice(1));
   const caller = new Caller(standardChannel());
   try {
-    if (step === "logs") await serveLogs(app, caller, platform);
-    else {
-      const versions = new Versions(stateDirectory(name), platform.files);
-      await { prepare, switch: switchVersion }[step]({
-        caller,
-        processes: app.processes,
-        versions,
-        platform,
-      });
-    }
+    const versions = new Versions(stateDirectory(name), platform.files);
+    await { prepare, switch: switchVersion }[step]({ caller, processes: app.processes, versions, platform });
     return 0;
   } catch (error) {
     // Report every error to the user, including system errors such as a full disk.
@@ -92,17 +81,7 @@ async function deploymentRequest(platform: Platform): Promise<[Deployment, Async
   const directory = platform.env("SERF_FILES");
   if (!directory) throw new CommandFailure("Only the agent can run this. Deploy with 'serf rollout -file'");
   const { archivePath, ...files } = await readSentFiles(directory);
-  const label = printableLine((await readInput(platform)).slice(0, LABEL_LENGTH_MAX)) || "the version";
+  const payload = new TextDecoder().decode(await platform.readPayload("-")).trim();
+  const label = printableLine(payload.slice(0, LABEL_LENGTH_MAX)) || "the version";
   return [{ ...files, label, trigger: platform.env("SERF_TRIGGER") ?? "" }, chunksOf(archivePath)];
-}
-
-async function logsRequest(explained: string | undefined, platform: Platform): Promise<LogsRequest> {
-  if (explained !== undefined) return { process: explained, count: EXPLAINED_LINES, isExplanation: true };
-  const payload = await readInput(platform);
-  const mayWait = platform.env(MAY_WAIT_VARIABLE) !== undefined;
-  return { ...repair(LOGS_REQUEST, attempt(() => JSON.parse(payload))), mayWait };
-}
-
-async function readInput(platform: Platform): Promise<string> {
-  return new TextDecoder().decode(await platform.readPayload("-")).trim();
 }

@@ -1,5 +1,4 @@
 /** Kills a script along with every process in its process group. */
-import process from "node:process";
 import { attempt } from "../../base/attempt.ts";
 import { pause } from "../waiting.ts";
 
@@ -33,8 +32,13 @@ export async function endProcessGroup(leader: number): Promise<void> {
  * @returns false if the group does not exist, or belongs to another user.
  */
 function signalGroup(leader: number, signal: Deno.Signal | 0): boolean {
-  // Deno.kill() does not accept signal 0.
-  return attempt(() => process.kill(-leader, signal)) ?? false;
+  try {
+    Deno.kill(-leader, signal);
+    return true;
+  } catch (error) {
+    // Deno 2.4 rejects signal 0. `process` is only the fallback, because Deno 2.9 compiles dozens of modules for it.
+    return error instanceof TypeError && attempt(() => process.kill(-leader, signal)) === true;
+  }
 }
 
 async function endTree(leader: number): Promise<void> {

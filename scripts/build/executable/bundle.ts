@@ -1,5 +1,5 @@
 /**
- * Bundles the program into three scripts, and the dashboard into a page.
+ * Bundles the program into four scripts, and the dashboard into a page.
  *
  * A script has its file in `entries` and all that this file imports, so it lacks the commands of the others: V8 needs
  * time for each byte of a script, and keeps the whole text in memory. They are scripts, not modules, because V8 accepts
@@ -20,6 +20,8 @@ const SETS: Readonly<Record<ScriptName, object>> = {
   brief: BRIEF_COMMANDS,
   client: CLIENT_COMMANDS,
   engine: ENGINE_COMMANDS,
+  // This script has only a part of `serf app`. See entries/start.ts.
+  logs_step: {},
 };
 
 /**

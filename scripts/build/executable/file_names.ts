@@ -1,7 +1,7 @@
 /** The names of the files in the executable. */
 
-/** The scripts, without the ending `.js`. Each has a file in `entries`, and the commands of one set in lib/cli/sets. */
-export type ScriptName = "brief" | "client" | "engine";
+/** The scripts, without the ending `.js`. Each has a file in `entries`. */
+export type ScriptName = "brief" | "client" | "engine" | "logs_step";
 
 /** The file with which the executable starts. It runs one of the scripts. */
 export const ENTRY = "serf.js";
@@ -17,6 +17,7 @@ export const ENGINE_CACHE = "engine.cache.deflated";
 export const SCRIPT_FILES: readonly string[] = [
   "brief.js",
   "client.js",
+  "logs_step.js",
   ENGINE_START,
   ENGINE_TEXT,
   ENGINE_CACHE,

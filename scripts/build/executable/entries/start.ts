@@ -15,7 +15,13 @@ function runPlain(script: ScriptName): void {
   globalThis.eval(Deno.readTextFileSync(`${import.meta.dirname}/${script}.js`));
 }
 
-// Each script can print the list of commands.
-const script = new Map(SCRIPT_OF_COMMAND).get(readInvocation(Deno.args).name) ?? "brief";
+function scriptFor(args: readonly string[]): ScriptName {
+  const [command, side, , step] = args;
+  if (command === "app" && (side === "call" || side === "serve") && step === "logs") return "logs_step";
+  // Each of the other scripts can print the list of commands.
+  return new Map(SCRIPT_OF_COMMAND).get(readInvocation(args).name) ?? "brief";
+}
+
+const script = scriptFor(Deno.args);
 if (script === "engine") await import(import.meta.resolve(`./${ENGINE_START}`));
 else runPlain(script);
