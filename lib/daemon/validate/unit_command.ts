@@ -4,7 +4,7 @@
  */
 import { attempt } from "../../base/attempt.ts";
 import type { Files } from "../../platform/platform.ts";
-import { assignments, rawWords, words } from "./unit_text.ts";
+import { assignments, rawWords, withoutShellEscapes, words } from "./unit_text.ts";
 
 /** Thrown if the flags cannot be determined. The message completes "because ...". */
 export class UnclearUnit extends Error {
@@ -36,8 +36,12 @@ export function agentArguments(description: string, files: Pick<Files, "readText
   const setting = OWN_WORLD.exec(properties)?.slice(1).join("");
   if (setting !== undefined) throw new UnclearUnit(`it sets ${setting}`);
 
-  const own = words(/^Environment=(.*)/m.exec(properties)?.[1] ?? "").map(splitAssignment);
-  const variables = new Map([...assignments(inherited), ...own, ...assignments(environmentFiles)]);
+  const own = /^Environment=(.*)/m.exec(properties)?.[1] ?? "";
+  const variables = new Map([
+    ...assignments(withoutShellEscapes(inherited)),
+    ...words(withoutShellEscapes(own)).map(splitAssignment),
+    ...assignments(environmentFiles),
+  ]);
   const [, command, ...args] = regroup(joined!, lastCommand(unitFiles)).flatMap((word) =>
     expand(word, variables)
   );

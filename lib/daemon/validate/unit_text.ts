@@ -8,6 +8,7 @@ const ASSIGNMENT = new RegExp(
   "gm",
 );
 const QUOTED_OR_ESCAPED = new RegExp(String.raw`${QUOTED}|\\[^]`, "g");
+const SHELL_ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", "'": "'" };
 
 /** Splits a text at unquoted whitespace. The words keep their quotes. */
 export function rawWords(text: string): string[] {
@@ -25,6 +26,13 @@ export function assignments(text: string): [name: string, value: string][] {
     text.matchAll(ASSIGNMENT),
     ([, name, quoted, rest]) => [name!, unquote(quoted!) + unescape(rest!.trimEnd(), /\\([^])/g)],
   );
+}
+
+/** Rewrites the variables that `systemctl` prints, which use `$'...'` and C escapes, for the functions above. */
+export function withoutShellEscapes(shown: string): string {
+  return shown
+    .replace(/^(\w+=)\$'(.*)'$/gm, (_, name, value) => `${name}"${value.replaceAll('"', '\\"')}"`)
+    .replace(/\\(.)/g, (escape, char) => SHELL_ESCAPES[char] ?? escape);
 }
 
 function unquote(text: string): string {

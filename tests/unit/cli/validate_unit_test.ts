@@ -184,3 +184,11 @@ Deno.test("validate says so, and checks the given files, if it cannot tell what 
     match(out, /^\/etc\/serf\/keyring\.json/);
   }
 });
+
+Deno.test("a unit's variables can contain the characters that systemctl escapes", () => {
+  const properties = String.raw`Environment="A=-rejoin \t-tag\na=b" "B=-tag=c=\\t"`;
+  deepEqual(argumentsOf("$A ${B}", { properties }), ["-rejoin", "-tag", "a=b", "-tag=c=\\t"]);
+  const inherited = String.raw`A=$'-tag "a=b c"\t-rejoin'
+B=$'-tag=c=it\'s'`;
+  deepEqual(argumentsOf("$A ${B}", { inherited }), ["-tag", "a=b c", "-rejoin", "-tag=c=it's"]);
+});
