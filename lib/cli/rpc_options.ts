@@ -239,7 +239,7 @@ export function tokenIssuer(context: CommandContext): string | undefined {
 }
 
 /** Returns the name of the flag or environment variable that {@linkcode givenToken} reads the token from. */
-function tokenSource(context: CommandContext): string | undefined {
+export function tokenSource(context: CommandContext): string | undefined {
   const { flags, platform } = context;
   if (flags.text("rpc-auth") !== undefined) return "-rpc-auth";
   const set = ["SERF_RPC_AUTH", "SERF_RPC_AUTH_FILE"].filter((name) =>

@@ -68,6 +68,10 @@ async function crash(web1: BootedDebian, web2: BootedDebian): Promise<void> {
   ok(web.uptimeMs < worker.uptimeMs);
   match(await web1.run("serf app status"), PLAIN_TABLE);
   match(await web1.run("runuser -u nobody -- serf app status -wide"), PLAIN_TABLE);
+  const token = "a-token-that-may-only-read";
+  await web1.run(`echo '{"read_tokens": {"viewer": "${token}"}}' >/etc/serf/tokens.json; serf reload`);
+  const asViewer = `SERF_RPC_AUTH=${token} script -qec 'serf app status' /dev/null | tr -d '\\r'`;
+  match(await web1.run(asViewer), PLAIN_TABLE);
   await web1.run("! journalctl -u serf | grep Refused");
 }
 

@@ -8,7 +8,7 @@ import { versionText } from "../../deploy/model/run_text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import type { CommandContext } from "../command.ts";
 import { columnize, goJson, type JsonValue, nameCell, printable, readFormat } from "../output.ts";
-import { tokenIssuer, withClient } from "../rpc_options.ts";
+import { tokenIssuer, tokenSource, withClient } from "../rpc_options.ts";
 import { type AppHost, type AppState, askForApps } from "./app_state.ts";
 import { ask } from "./log_query.ts";
 
@@ -29,11 +29,7 @@ export function status(context: CommandContext, name: string): Promise<number> {
   if (name !== "") parseAppName(name);
   return withClient(context, async (client) => {
     const { apps, deployed: { down, silent, cut } } = await askForApps(client, name);
-    // Scripts rely on the table's columns, and may poll too often to run a handler on every host each time.
-    const wantsDetails = flags.bool("wide") ?? (ui.isTerminal && format === "text");
-    // Don't ask as a guest, because the agent would log its refusal.
-    const isGuest = !client.hasToken && tokenIssuer(context) !== undefined;
-    const details: Details = wantsDetails && !isGuest ? await askForDetails(client, apps) : new Map();
+    const details: Details = showsDetails(context, client) ? await askForDetails(client, apps) : new Map();
     if (format === "json") {
       return ui.out(`${goJson({ apps: apps.map((app) => appJson(app, details)), down, silent, cut })}\n`);
     }
@@ -48,6 +44,17 @@ export function status(context: CommandContext, name: string): Promise<number> {
       ui.err(printable`The list is incomplete for ${listNames(cut)}. Use 'serf app status NAME'\n`);
     }
   });
+}
+
+/** Avoids a request that the agent would refuse, because each refusal is a warning in its audit log. */
+function showsDetails(context: CommandContext, client: RpcClient): boolean {
+  const { flags, platform: { ui } } = context;
+  const isGuest = !client.hasToken && tokenIssuer(context) !== undefined;
+  // Unlike the tokens in `token_dir`, a token that the user supplies can have any role.
+  const mayBeReadOnly = tokenSource(context) !== undefined;
+  // Scripts rely on the table's columns, and may poll too often to run a handler on every host each time.
+  const isForPerson = ui.isTerminal && readFormat(flags) === "text";
+  return !isGuest && (flags.bool("wide") ?? (isForPerson && !mayBeReadOnly));
 }
 
 /** The result is empty if the client may not read logs. */

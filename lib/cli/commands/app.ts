@@ -121,7 +121,8 @@ const OWN_FLAGS = [
     "wide",
     "bool",
     "",
-    "With 'status', also show uptime, restarts and recent exits. This is the default for a table in a terminal.",
+    "With 'status', also show uptime, restarts and recent exits. This is the default for a table in a terminal, " +
+      "unless you supply a token.",
   ),
 ];
 
