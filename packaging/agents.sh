@@ -185,6 +185,7 @@ restart_agent() {
     user=$(property_of "$1" User)
     echo "${1%.service}: The agent was not restarted, because it could not start as ${user:-root} with its configuration:" >&2
     echo "$faults" >&2
+    echo "Correct this, unless the unit does so when it starts. Then run: systemctl restart ${1%.service}" >&2
   elif find_handler && [ "$(agent_of "$1")" != 0 ]; then
     # The handler can still change the configuration.
     after_handler restart "$1" "$validate && $invoke restart $1"

@@ -96,7 +96,10 @@ async function refuseFaults(debian: BootedDebian): Promise<void> {
     await debian.run("journalctl -u serf -o cat"),
     /more\.json:1: retry_jion: unknown key\. Did you mean/,
   );
-  match(await install(debian, "ours.deb"), /The agent was not restarted[^]*retry_jion/);
+  match(
+    await install(debian, "ours.deb"),
+    /The agent was not restarted[^]*retry_jion[^]*run: systemctl restart serf$/m,
+  );
   equal(await debian.run("systemctl show -P MainPID serf"), pid);
   equal((await debian.try("systemctl restart serf")).code, 1, "a restart reports the failure");
   await debian.run("rm /etc/serf/more.json && systemctl restart serf && systemctl reload serf");
