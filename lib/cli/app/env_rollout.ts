@@ -3,6 +3,7 @@ import { ENV_FILE } from "../../app/env_file.ts";
 import { editEnvFile, type VariableChanges } from "../../app/variables.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { SIGNATURE_FILE } from "../../base/signature_name.ts";
+import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
@@ -52,10 +53,18 @@ export function rollOutChanges(
         versionText(run)
       }\n`,
     );
+    if (!run.isRetained) ui.err(notRetainedText(name, run));
     const request = { ...base, autoRollback: true, retain: run.isRetained };
     await upload(client, request, bytes);
     return await leadUploadedRollout({ ...context, reword: withRestartHints }, client, request);
   });
+}
+
+/** A first deployment that failed for lack of a variable is not retained, even though it was sent with `-retain`. */
+function notRetainedText(name: string, run: RunGroup): string {
+  const command = rolloutCommand(["-retain", "-skip-current", "-keep-files"], name, run) ??
+    "serf rollout -retain";
+  return printable`This version is not retained, so new hosts won't get it. To retain it afterwards, run: ${command}\n`;
 }
 
 async function sharedRun(client: RpcClient, name: string): Promise<RunGroup> {

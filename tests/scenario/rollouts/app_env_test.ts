@@ -45,9 +45,19 @@ for (const retain of [["-retain"], []]) {
     const output = await change(0, { B: "s3cret" });
     deepEqual(hosts.map(envOf), Array(2).fill("A=.env\nB='s3cret'\n"));
     equal(output.includes("Retained"), retain.length > 0);
+    equal(output.includes("is not retained"), retain.length === 0);
     ok(!(output + world.timeline(true)).includes("s3cret"));
   });
 }
+
+Deno.test("app env suggests a command that retains the changed version without restarting anything", async () => {
+  const { world, fleet, hosts, change } = await start("-file=.env");
+  const [, flags] = /run: serf rollout (.*) deploy v1$/m.exec(await change(0, { B: "2" }));
+  await fleet.rollOut("v1", ...flags.split(" "));
+  equal(world.runs.length, 4);
+  match(await change(0, { C: "3" }), /Retained/);
+  equal(envOf(hosts[1]), "A=.env\nB='2'\nC='3'\n");
+});
 
 Deno.test("app env ignores the host's copy if the version was sent without .env", async () => {
   const { hosts, change } = await start();
