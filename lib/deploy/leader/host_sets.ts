@@ -41,6 +41,13 @@ export class HostSets {
     return sent && (isStuck || !run.revision || isNewer(sent.revision, run.revision)) ? [run, sent] : [run];
   }
 
+  /** The runs that followed the host's last good one, if that had this set. */
+  failedSince(member: string, files: string): HostSet[] {
+    const runs = this.#history.hosts.get(member)?.runs ?? [];
+    const lastGood = runs.findLastIndex(isGoodRun);
+    return runs[lastGood]?.files === files ? runs.slice(lastGood + 1) : [];
+  }
+
   wasSent(release: KnownRelease, member: string): boolean {
     const { targets = [], away = [] } = release;
     return isForAllHosts(this.#history, release) || targets.includes(member) || away.includes(member);

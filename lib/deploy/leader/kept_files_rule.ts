@@ -37,11 +37,14 @@ export function keptFilesRule(
     const sets = hostSets.of(member, base.holder);
     if (sets.some(({ files }) => files === base.files)) return [];
     const holder = history.hosts.has(member) ? member : base.holder;
+    // A failed run has not removed the files that it lacks. Usually, someone forgot -keep-files.
+    const failed = hostSets.failedSince(member, base.files).map((set) => ({ ...identityOf(set), holder }));
+    const allowed = [...namedFiles, ...await comparison.omittedBy(failed, base)];
     const lists: string[][] = [];
     for (const set of sets) {
       const ignored = "release" in base && mayReplace(base, set, member)
-        ? [...namedFiles, ...base.names]
-        : namedFiles;
+        ? [...allowed, ...base.names]
+        : allowed;
       lists.push(await comparison.differences(base, { ...identityOf(set), holder }, ignored));
     }
     return lists.flat().filter((file) => lists.every((list) => list.includes(file)));

@@ -35,6 +35,14 @@ export class SetComparison {
     return different;
   }
 
+  /** The files of `base` that every one of the sets is known to lack. Without sets, there are none. */
+  async omittedBy(sets: readonly Base[], base: Base): Promise<string[]> {
+    if (sets.length === 0) return [];
+    const lists = await Promise.all(sets.map((set) => this.#namesIn(set)));
+    return (await this.#namesIn(base))
+      .filter((file) => lists.every((names) => names.length > 0 && !names.includes(file)));
+  }
+
   async #listOf(set: Base): Promise<FileList | undefined> {
     if (!this.#lists.has(set.files)) this.#lists.set(set.files, await this.#fetchList(set));
     return this.#lists.get(set.files);

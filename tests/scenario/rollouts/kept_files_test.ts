@@ -17,6 +17,13 @@ async function play(sequence: string) {
 /** The situation, its sequence, and the version that the last command installs. */
 const ACCEPTED = [
   [
+    "the same command without it failed twice",
+    `${RETAINED}; v2 R app=2 fail=a; v3 R app=3 fail=a; v3 R K app=3`,
+    "v3(3,e1)",
+  ],
+  ["a rotation without it failed", `${RETAINED}; v1 R env=e2 fail=a; v1 R K env=e2`, "v1(1,e2)"],
+  ["a canary without it failed", `${PLAIN}; v2 app=2 @a fail=a; v2 K app=2 @a`, "v2(2,e1)"],
+  [
     "a rollout to all hosts failed on a host that is now down",
     `${RETAINED}; v2 R app=2 env=e1 fail=a; down a; v3 R K app=3`,
     "v3(3,e1)",
@@ -128,6 +135,15 @@ for (const [situation, sequence, version] of ACCEPTED) {
 
 const ON_B = /could change the file env on b( \(unreachable\))?\. Add -file=env, or /;
 const REFUSED = [
+  ["a host works without the file", `${RETAINED}; v2 app=2 @b; v2 R K app=2`],
+  [
+    "a failed rollout omitted a host's own secret",
+    `${RETAINED}; v1 K env=stage @b; v2 app=2 @b fail=b; v2 R K app=2`,
+  ],
+  [
+    "a failed rollout omitted the secret of an unfinished rotation",
+    `${RETAINED}; v1 K env=e2 @b fail=b; v2 app=2 @b fail=b; v2 R K app=2`,
+  ],
   [
     "a host missed a rotation, and a canary has yet another secret",
     `${PLAIN}; down b; v1 K env=e2; up b; v1 K env=stage @a; v2 K app=2`,
