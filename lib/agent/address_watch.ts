@@ -35,6 +35,8 @@ const LOOK_GAP_PER_COST = 20;
  * agent switches immediately.
  */
 const MISSES = 3;
+/** A wider subnet, such as a mobile carrier's 10.0.0.0/8, can include a peer's address by coincidence. */
+const LAN_PREFIX_MIN = 16;
 
 /** Callbacks that choose and bind a member's new address. */
 export interface AddressMoves {
@@ -190,9 +192,10 @@ export class AddressWatch {
     const own = this.#own!;
     const usable = interfaces.filter((entry) => mayReplace(entry, own));
     const withPeers = usable.filter((entry) => {
-      // A subnet that includes the current address, like a VPN's /8 or a floating IP's /24, is not another LAN.
+      // A subnet that includes the current address, like a floating IP's /24, is not another LAN.
       const isNear = neighborTest(entry);
-      return !isContainerBridge(entry) && !isNear(this.#memberlist.local.address) &&
+      return entry.prefixLength >= LAN_PREFIX_MIN && !isContainerBridge(entry) &&
+        !isNear(this.#memberlist.local.address) &&
         this.#distantPeers.some(isNear);
     });
     if (withPeers.length === 0) return;

@@ -128,6 +128,12 @@ for (
       at("tun0", "10.8.0.2", 8),
       ETH0,
     ],
+    [
+      "a modem whose /12 includes its peer takes the default route",
+      "172.16.0.1",
+      at("wwan0", "172.20.3.4", 12),
+      ETH0,
+    ],
     ["an unlabeled floating address appears", ROUTED, ETH0, at("eth0", "10.2.0.3", 8)],
     ["its peer is on a VPN without the default route", ROUTED, ETH0, at("wg0", "10.2.0.3", 16)],
     ["its peer is in the subnet of a secondary address", ROUTED, ETH0, at("eth0", "10.2.0.3")],
