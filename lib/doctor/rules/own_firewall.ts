@@ -10,6 +10,7 @@ import type { Finding } from "../finding.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { overAny, overTcp, overUdp } from "./link_results.ts";
 import { cannotConnect } from "./links.ts";
+import { adviceIfFailed } from "./unreachable.ts";
 
 export function ownFirewalls(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests();
@@ -30,15 +31,19 @@ export function ownFirewalls(facts: ReportIndex): Conclusion {
 }
 
 function udpFinding(facts: ReportIndex, name: string, refused: readonly TestedLink[]): Finding {
-  const peers = listNames(refused.map(({ to }) => to).sort());
+  const peers = refused.map(({ to }) => to).sort();
   return {
     code: "udp-outbound-blocked",
     severity: "error",
-    text: `${facts.describe(name)} cannot send UDP packets to ${peers}: its own firewall refuses them.`,
+    text: `${facts.describe(name)} cannot send UDP packets to ${
+      listNames(peers)
+    }: its own firewall refuses them.`,
     evidence: refused.slice(0, 3).map(({ to, udpError }) => `${name} pinged ${to}: ${udpError}.`),
-    advice: advise`Allow outbound UDP and TCP to port ${
-      portOf(refused[0]!.address)
-    } in the firewall on ${name}. If no rule blocks them, check \`dmesg\` for a full conntrack table.`,
+    advice:
+      advise`Allow outbound UDP and TCP to port ${
+        portOf(refused[0]!.address)
+      } in the firewall on ${name}. Check its inbound rules too. If no rule blocks the packets, check \`dmesg\` for a full conntrack table.` +
+      adviceIfFailed(facts, peers),
     members: [name],
   };
 }

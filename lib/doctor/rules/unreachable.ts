@@ -156,7 +156,7 @@ function lostHost(facts: ReportIndex, name: string): Finding {
 }
 
 /** Pings cannot tell a terminated host from a partition. @returns "", or sentences that begin with a space. */
-function adviceIfFailed(facts: ReportIndex, names: readonly string[]): string {
+export function adviceIfFailed(facts: ReportIndex, names: readonly string[]): string {
   const failed = names.filter((name) => facts.member(name)?.status === "failed");
   return failed.length === 0 ? "" : ` ${terminationAdvice(failed)}`;
 }

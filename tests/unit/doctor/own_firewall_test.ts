@@ -54,6 +54,13 @@ Deno.test("the doctor names the host whose firewall refuses its packets, from ei
   ]);
 });
 
+Deno.test("the doctor says how to remove a host that the firewall blocks only if that host has failed", () => {
+  const suggestsRemoval = (status) =>
+    findings("ab", "a", { udp: () => 0, tcp: () => TIMEOUT, members: { b: { status } } })
+      .some(({ advice }) => advice.includes("serf force-leave -prune b"));
+  deepEqual(["failed", "alive"].map(suggestsRemoval), [true, false]);
+});
+
 Deno.test("the doctor blames no firewall for another error, or if a later ping was answered", () => {
   deepEqual(codes("ab", "a", {}), []);
   deepEqual(codes("ab", "a", MUTE, { udpError: "sendto: no buffer space available" }), ["link-blocked ab"]);
