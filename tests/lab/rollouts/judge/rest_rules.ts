@@ -3,7 +3,7 @@ import { type Command, valueIn } from "../world/command.ts";
 import type { Host, Run } from "../world/host.ts";
 import { drains, servicesOf } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
-import { handlerOf, hasSkipped, isCalm, ledRunsOf, type Verdicts } from "./facts.ts";
+import { GOSSIP_MS, handlerOf, hasSkipped, isCalm, ledRunsOf, type Verdicts } from "./facts.ts";
 import { isForgotten, OrderRules } from "./order_rules.ts";
 
 /** A row of `serf deployed`. */
@@ -108,9 +108,8 @@ export class RestRules {
     for (const { service, port, answers } of host.application.copies.filter(({ mayFail }) => !mayFail)) {
       const isListed = viewer.resolve(service).includes(`${host.name}:${port}`);
       const isDrained = host.drained.get(service)!.isOn;
-      if (answers && !isDrained && mayBeHeld && !host.listed.get(service)!.ever(host.builtMs, world.nowMs)) {
-        continue;
-      }
+      const hasServed = host.listed.get(service)!.ever(joinedMs(world, host), world.nowMs);
+      if (answers && !isDrained && mayBeHeld && !hasServed) continue;
       const state = isDrained ? "is drained" : answers ? "answers" : "is down";
       const text = `${service} on ${host.name}:${port} ${state}, and is ${isListed ? "" : "not "}in DNS`;
       this.#expect("dns", isListed === (answers && !isDrained), text);
@@ -143,6 +142,18 @@ export class RestRules {
   #expect(kind: string, holds: boolean, text: string): void {
     this.verdicts.expect(kind, holds, this.world.nowMs, text);
   }
+}
+
+/**
+ * The time from which a host's own DNS shows what the cluster sees. A host that is built while all other agents are down
+ * lists itself, but no other member can send it traffic.
+ */
+function joinedMs({ hosts }: World, host: Host): number {
+  const others = hosts.filter((other) => other !== host);
+  const startMs = host.up.changesMs.find((ms) => ms >= host.builtMs && host.up.at(ms))!;
+  if (others.some(({ up }) => up.at(startMs))) return host.builtMs;
+  const returnsMs = others.flatMap(({ up }) => up.changesMs).filter((ms) => ms > startMs);
+  return returnsMs.length === 0 ? host.builtMs : Math.min(...returnsMs) + GOSSIP_MS;
 }
 
 /** The runs of `deploy` since the host was built. */
