@@ -120,6 +120,12 @@ for (
   const [title, peerIp, ...addresses] of [
     ["a VPN takes the default route", PEER, at("tun0", "10.8.0.2"), ETH0],
     ["a VPN whose subnet includes the LAN takes the default route", PEER, at("tun0", "10.8.0.2", 8), ETH0],
+    [
+      "a VPN whose /16 includes its address and its peer's takes the default route",
+      "10.1.2.1",
+      at("tun0", "10.1.8.2", 16),
+      ETH0,
+    ],
     ["a dock in the same subnet takes the default route", PEER, at("eth1", "10.1.0.4"), ETH0],
     ["a VPN takes the default route in a routed cluster", ROUTED, at("tun0", "10.8.0.2"), ETH0],
     [
