@@ -7,7 +7,6 @@ import { compileExecutable, largePageCompiler, type Program } from "../../build/
 import { writeDenoWrapper } from "../../build/executable/deno_wrapper.ts";
 import { BuildError, run } from "../../build/executable/run.ts";
 import { RunningAgent } from "../../../tests/lab/agents.ts";
-import { OURS } from "../../../tests/lab/binaries.ts";
 import type { Side } from "./meter.ts";
 
 export const AGENT_NAME = "bench";
@@ -46,7 +45,7 @@ async function findExecutables(root: string): Promise<{ ours: string; empty: str
   const program = await writeEmptyProgram(root);
   await compileExecutable(root, program, Deno.build.target, empty, true);
   if (Deno.build.target === ARM64_LINUX) await (await largePageCompiler(root))(program, empty);
-  return { ours: OURS ?? `${root}/dist/serf`, empty };
+  return { ours: Deno.env.get("SERF_BINARY") || `${root}/dist/serf`, empty };
 }
 
 async function writeWrappers(root: string): Promise<{ ours: string; empty: string }> {
