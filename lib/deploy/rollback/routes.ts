@@ -262,7 +262,7 @@ export function hasVersion(host: MemberHistory, wanted: VersionIdentity | undefi
 }
 
 function judgeValue(
-  { value, hasOtherTargets }: DeploymentHistory,
+  { value, hasOtherTargets, away }: DeploymentHistory,
   mark: RollbackMark,
   hosts: readonly MarkedHost[],
   main: VersionIdentity,
@@ -271,10 +271,10 @@ function judgeValue(
   if (value === undefined) return "other";
   const hasValue = (version: VersionIdentity | undefined) => version && isCompatible(version, value);
   // An earlier attempt to undo this release may have retained another version, and a plain rollback never marks the
-  // runs of a rollback. Unselected hosts may be running that version successfully.
+  // runs of a rollback. A host that is unselected or down may be running that version successfully.
   const isAbandoned = ({ intent, revision }: PastRun) =>
     intent === "rollback" && revision && mark.since && isNewer(revision, mark.since) &&
-    !hasOtherTargets;
+    !hasOtherTargets && away.length === 0;
   // The retained value can be bad even if it is older than the mark, because hosts may have to undo a later run of the
   // same version. Also, an earlier rollback may have marked that version, but ended before replacing the value.
   const wasMarked = !hosts.some(({ good, kept }) => hasValue(good) || hasValue(kept)) &&

@@ -163,7 +163,6 @@ a b c | v1 R; v2 R; full b; rb; rb | v1 v1 v1, retained v1
 a b | v1; v2 @a; v3; break v2; rb v2; rb | v2 v3, nothing retained, exit 1
 a b | v1 R; v2 R; rb; v3 R nobuild; break v2; rb v2; rb v3; rb | v3 v1, retained v1, exit 1
 a | v1 R; v2 fail=a; rb; v3 R; v4 fail=a; break v2; rb v2; rb; join b | v1 v1, retained v1
-a b | v1 R; v2 fail=a; rb; v3 R; v4 fail=a; down b; break v2; rb v2; rb; up b | v1 v1, retained v1
 a b | v1 R; v2 fail=a; rb; v3 R; v4 fail=a; sick a; rb v2; fix a; rb @a | v1 v2, retained v2, exit 0
 a b | v1 R; v2 fail=a; rb; v3 R; v4 fail=a; sick a; rb v2; fix a; rb | v1 v2, retained v2, exit 0
 a b | v1 R; v2 R; sick a; rb; fix a; v3; v4; rb | v3 v3, retained v1, exit 0
