@@ -18,6 +18,7 @@ export const RELEASES = {
   "1.8.0": "93ea09cb",
   "1.9.0": "37af2e43",
   "1.9.1": "b9bbac3a",
+  "1.10.0": "e3a917ae",
 } as const;
 
 /** The commit of the latest release. */
