@@ -6,6 +6,7 @@ const SOURCES = [
   "testing.ts",
   "lib",
   "scripts/build/build.ts",
+  "scripts/build/build_arguments.ts",
   "scripts/build/declarations.ts",
   "scripts/build/executable",
   "scripts/build/npm",

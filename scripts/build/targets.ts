@@ -1,7 +1,11 @@
+export const X64_LINUX = "x86_64-unknown-linux-gnu";
+/** The only Linux target on which kernels can have memory pages of 16 or 64 KiB. */
+export const ARM64_LINUX = "aarch64-unknown-linux-gnu";
+
 /** The systems and processors for which the executable can be built. */
 export const TARGETS: readonly string[] = [
-  "x86_64-unknown-linux-gnu",
-  "aarch64-unknown-linux-gnu",
+  X64_LINUX,
+  ARM64_LINUX,
   "x86_64-apple-darwin",
   "aarch64-apple-darwin",
   "x86_64-pc-windows-msvc",

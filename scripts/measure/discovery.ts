@@ -3,7 +3,7 @@
  *
  *     deno run -A scripts/measure/discovery.ts [--consul PATH] [--trials 20]
  */
-import { OURS } from "../../tests/lab/binaries.ts";
+import { measuredSerf } from "./measured_serf.ts";
 import { CAN_MAKE_NETWORKS, NetworkLab } from "../../tests/lab/network/network_lab.ts";
 import { parseOptions } from "../support/arguments.ts";
 import { answersWithHalfDown, queriesPerSecond, timeToOmit } from "./discovery/cases.ts";
@@ -18,7 +18,7 @@ const CONSUL_TRIALS_MAX = 7;
 const options = parseOptions(Deno.args, ["--consul PATH", "--trials N"]);
 const trials = Number(options.get("--trials")?.[0] ?? 20);
 const products = [
-  serf(OURS ?? `${ROOT}/dist/serf`),
+  serf(measuredSerf(ROOT)),
   ...(options.get("--consul") ?? []).slice(0, 1).map(consul),
 ];
 if (!Number.isInteger(trials) || trials < 1) throw new RangeError("--trials needs a whole number above 0");

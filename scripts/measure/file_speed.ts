@@ -7,6 +7,7 @@ import { existing } from "../../tests/lab/binaries.ts";
 import { spread } from "../../tests/lab/transfer/swarm.ts";
 import { parseNames, parseOptions } from "../support/arguments.ts";
 import { measureHosts } from "./file_speed/hosts.ts";
+import { measuredSerf } from "./measured_serf.ts";
 import { ROOT } from "../support/root.ts";
 import { count, markdownTable, reported } from "./tables.ts";
 
@@ -37,8 +38,7 @@ async function main(): Promise<number> {
   const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
   if (parts.includes("hosts")) {
-    const binary = existing(Deno.env.get("SERF_BINARY") ?? `${ROOT}/dist/serf`);
-    if (binary === undefined) throw new Error("dist/serf is missing. Run 'deno task build'");
+    const binary = measuredSerf(ROOT);
     const other = options.get("--against")?.at(-1);
     if (other !== undefined && existing(other) === undefined) throw new Error(`${other} is missing`);
     if (!options.has("--isolated")) return await runIsolated();

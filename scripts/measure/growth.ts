@@ -9,7 +9,7 @@
  * `--collect` adds the results to a file, so that sizes can be measured one at a time. `--svg` draws the picture
  * docs/growth.svg. It needs the results of two or more sizes.
  */
-import { OURS } from "../../tests/lab/binaries.ts";
+import { measuredSerf } from "./measured_serf.ts";
 import { parseOptions } from "../support/arguments.ts";
 import { findProgram } from "./bench/options.ts";
 import { type Measured, type MeasuredPoint, renderGrowth } from "./growth/figures.ts";
@@ -40,7 +40,7 @@ const options = parseOptions(Deno.args, [
 ]);
 const valueOf = (name: string) => options.get(name)?.at(-1);
 const peer = findProgram(valueOf("--against") ?? "/usr/bin/serf", Deno.env.get("PATH") ?? "");
-const sides: Side[] = [{ role: "ours", binary: OURS ?? `${ROOT}/dist/serf`, network: "127.0.60" }];
+const sides: Side[] = [{ role: "ours", binary: measuredSerf(ROOT), network: "127.0.60" }];
 if (peer !== undefined) sides.push({ role: "peer", binary: peer, network: "127.0.61" });
 const collected = valueOf("--collect");
 const points = new Map<number, MeasuredPoint>();

@@ -10,7 +10,8 @@
  * executable. The default is that of the latest release.
  */
 import { resolve } from "node:path";
-import { existing, OURS } from "../../tests/lab/binaries.ts";
+import { measuredSerf } from "./measured_serf.ts";
+import { existing } from "../../tests/lab/binaries.ts";
 import { parseNames, parseOptions } from "../support/arguments.ts";
 import { releasedSerf } from "../check/released.ts";
 import { ANSIBLE_PLAYBOOK, SSHD } from "./rollout_speed/ansible.ts";
@@ -56,7 +57,7 @@ async function main(): Promise<number> {
   const parts = parseNames(options.get("--only")?.at(-1), PART_NAMES, "part") ?? ["released", "ansible"];
   const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
-  const ours = need(OURS ?? `${ROOT}/dist/serf`, "Run 'deno task build'");
+  const ours = measuredSerf(ROOT);
   const other = options.get("--against")?.at(-1);
   const released = need(
     other === undefined ? releasedSerf() : resolve(other),

@@ -14,7 +14,8 @@ import { isPermitted } from "../permitted.ts";
 import type { OpenFiles } from "../platform.ts";
 import { C_LIBRARIES } from "./c_library_paths.ts";
 
-const FUNCTIONS = {
+/** Exported for the static build, which links each of these functions into the executable. */
+export const FUNCTIONS = {
   prlimit: { parameters: ["i32", "i32", "buffer", "buffer"], result: "i32" },
   socket: { parameters: ["i32", "i32", "i32"], result: "i32" },
   connect: { parameters: ["i32", "buffer", "u32"], result: "i32" },

@@ -14,7 +14,8 @@ import { C_LIBRARIES, MACOS_C_LIBRARY } from "./c_library_paths.ts";
 /** The signals that Deno takes over. Their numbers are the same on Linux and macOS. */
 const SIGNALS = [["SIGHUP", 1], ["SIGINT", 2], ["SIGTERM", 15]] as const;
 
-const FUNCTIONS = { sigaction: { parameters: ["i32", "buffer", "buffer"], result: "i32" } } as const;
+/** Exported for the static build, which links each of these functions into the executable. */
+export const FUNCTIONS = { sigaction: { parameters: ["i32", "buffer", "buffer"], result: "i32" } } as const;
 type Sigaction = Deno.DynamicLibrary<typeof FUNCTIONS>["symbols"]["sigaction"];
 
 /** A `struct sigaction`. On Linux and macOS, it begins with the handler. */

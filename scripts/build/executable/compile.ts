@@ -2,11 +2,13 @@
  * Compiles a bundle to an executable. The executable contains a runtime, which comes from Deno's server or from npm.
  */
 import { dirname } from "node:path";
-import { ARM64_LINUX, downloadedRuntime, largePageRuntime } from "./arm64_runtime.ts";
+import { ARM64_LINUX, X64_LINUX } from "../targets.ts";
+import { largePageRuntime } from "./arm64_runtime.ts";
 import { FALLBACK_DENO, obtainFallbackRuntime } from "./denort.ts";
+import { originalRuntime } from "./original_runtime.ts";
 import { BuildError, run } from "./run.ts";
 
-const FALLBACK_TARGET = "x86_64-unknown-linux-gnu";
+const FALLBACK_TARGET = X64_LINUX;
 
 /**
  * These V8 flags reduce the memory of an agent:
@@ -73,6 +75,10 @@ export interface Compiler {
   readonly compile: Compile;
   /** Why Deno's runtime could not be downloaded, if `compile` uses the fallback runtime. */
   readonly fallbackCause?: string;
+  /** Reads the runtime that `compile` uses. Only for Linux targets. */
+  readonly readRuntime: () => Promise<Uint8Array>;
+  /** Compiles with the same Deno version, but with the modified runtime at `path`. */
+  readonly withRuntime: (path: string) => Compile;
 }
 
 /** The runtime for a target cannot be downloaded on this machine. */
@@ -122,13 +128,27 @@ function compilerFor(
   };
 }
 
-async function fallbackCompiler(root: string): Promise<Compile> {
-  const env = {
-    DENORT_BIN: await obtainFallbackRuntime(`${root}/.cache`),
-    // By default, Deno 2.4 trusts only its built-in certificate authorities.
-    DENO_TLS_CA_STORE: "system",
+function ownCompiler(root: string, target: string): Compiler {
+  return {
+    compile: compilerFor(root, target),
+    readRuntime: () => originalRuntime(root, target),
+    withRuntime: (path) => compilerFor(root, target, { DENORT_BIN: path }),
   };
-  return compilerFor(root, FALLBACK_TARGET, env, ["npx", "-y", `deno@${FALLBACK_DENO}`]);
+}
+
+async function fallbackCompiler(root: string, fallbackCause: string): Promise<Compiler> {
+  const runtime = await obtainFallbackRuntime(`${root}/.cache`);
+  const withRuntime = (path: string) => {
+    // By default, Deno 2.4 trusts only its built-in certificate authorities.
+    const env = { DENORT_BIN: path, DENO_TLS_CA_STORE: "system" };
+    return compilerFor(root, FALLBACK_TARGET, env, ["npx", "-y", `deno@${FALLBACK_DENO}`]);
+  };
+  return {
+    compile: withRuntime(runtime),
+    readRuntime: () => Deno.readFile(runtime),
+    withRuntime,
+    fallbackCause,
+  };
 }
 
 /**
@@ -136,17 +156,8 @@ async function fallbackCompiler(root: string): Promise<Compile> {
  * `DENORT_BIN`, or of the runtime that an earlier compilation downloaded.
  */
 export async function largePageCompiler(root: string): Promise<Compile> {
-  const ownRuntime = Deno.env.get("DENORT_BIN");
-  const runtime = ownRuntime
-    ? await Deno.readFile(ownRuntime)
-    : await downloadedRuntime(await denoDirectory(root), Deno.version.deno);
-  const patched = await largePageRuntime(runtime, Deno.version.deno, `${root}/.cache`);
-  return compilerFor(root, ARM64_LINUX, { DENORT_BIN: patched });
-}
-
-async function denoDirectory(root: string): Promise<string> {
-  const { text } = await run(root, Deno.execPath(), ["info", "--quiet", "--json"]);
-  return (JSON.parse(text) as { denoDir: string }).denoDir;
+  const { readRuntime, withRuntime } = ownCompiler(root, ARM64_LINUX);
+  return withRuntime(await largePageRuntime(await readRuntime(), Deno.version.deno, `${root}/.cache`));
 }
 
 /**
@@ -176,9 +187,9 @@ export async function compileExecutable(
 ): Promise<Compiler> {
   let fallbackCause: string | undefined;
   try {
-    const compile = compilerFor(root, target);
-    await compile(program, file);
-    return { compile };
+    const compiler = ownCompiler(root, target);
+    await compiler.compile(program, file);
+    return compiler;
   } catch (error) {
     fallbackCause = downloadFailure((error as Error).message);
     if (fallbackCause === undefined) throw error;
@@ -188,9 +199,9 @@ export async function compileExecutable(
     throw new UnreachableRuntimeError(`${failure}. Check your network and proxy settings, and try again`);
   }
   try {
-    const compile = await fallbackCompiler(root);
-    await compile(program, file);
-    return { compile, fallbackCause };
+    const compiler = await fallbackCompiler(root, fallbackCause);
+    await compiler.compile(program, file);
+    return compiler;
   } catch (cause) {
     throw new BuildError(`${failure}\nThe fallback also failed: ${(cause as Error).message}`, { cause });
   }

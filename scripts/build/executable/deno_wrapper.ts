@@ -1,7 +1,9 @@
 /**
- * Writes a shell script that runs a bundle with `deno run`, in place of an executable. So the tests of the executable
- * can run on a version of Deno whose runtime for `deno compile` cannot be downloaded.
+ * Writes a shell script that runs a bundle with `deno run`, in place of an executable. With it, `deno task start` and the
+ * tests of the executable work even if the runtime for `deno compile` cannot be downloaded.
  */
+import { existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { basename } from "node:path";
 import { optionsOf, type Program } from "./compile.ts";
 
@@ -10,6 +12,9 @@ import { optionsOf, type Program } from "./compile.ts";
  * If PATH was not set, handlers would then find no other program.
  */
 const LIKE_AN_EXECUTABLE = "DENO_NO_UPDATE_CHECK=1 DENO_DISABLE_NODE_SHIM=1";
+
+/** The script uses Bash, because a test hides /bin/sh from the agent. */
+const SCRIPT_START = `#!/bin/bash\n${LIKE_AN_EXECUTABLE} exec`;
 
 /**
  * Writes the script `file`. The directory `FILE.files` gets the program and a copy of the Deno that runs the build,
@@ -24,10 +29,25 @@ export async function writeDenoWrapper(program: Program, file: string): Promise<
   for (const path of [entry, ...included]) await Deno.copyFile(path, `${directory}/${basename(path)}`);
   await Deno.copyFile(Deno.execPath(), `${directory}/deno`);
   const command = [`${directory}/deno`, "run", ...optionsOf(program), `${directory}/${basename(entry)}`];
-  // A test hides /bin/sh from the agent.
-  const script = `#!/bin/bash\n${LIKE_AN_EXECUTABLE} exec ${command.map(quoted).join(" ")} "$@"\n`;
+  const script = `${SCRIPT_START} ${command.map(quoted).join(" ")} "$@"\n`;
   await Deno.remove(file).catch(() => {});
   await Deno.writeTextFile(file, script, { mode: 0o755 });
+}
+
+/** False if the script's directory is gone, or if the script was moved and still refers to the old location. */
+export async function isWrapperIntact(file: string): Promise<boolean> {
+  const deno = `${file}.files/deno`;
+  return existsSync(deno) && (await Deno.readTextFile(file)).includes(quoted(deno));
+}
+
+/** Removes `file` and its directory if it is such a script, which `deno compile` would refuse to overwrite. */
+export async function removeDenoWrapper(file: string): Promise<void> {
+  if (!existsSync(file)) return;
+  using opened = await Deno.open(file);
+  const start = new Uint8Array(SCRIPT_START.length);
+  await opened.read(start);
+  if (new TextDecoder().decode(start) !== SCRIPT_START) return;
+  for (const path of [`${file}.files`, file]) await rm(path, { recursive: true, force: true });
 }
 
 function quoted(word: string): string {

@@ -5,6 +5,7 @@
  * runtime. The ELF header tells where the runtime ends.
  */
 import { createHash } from "node:crypto";
+import { ElfFile } from "./elf/elf_file.ts";
 import { BuildError, run } from "./run.ts";
 
 export const FALLBACK_DENO = "2.4.2";
@@ -56,14 +57,9 @@ async function download(directory: string): Promise<string> {
   );
 }
 
-/** @returns the ELF64 file at the start of `bytes`. Its length is e_shoff + e_shentsize * e_shnum. */
+/** @returns the ELF64 file at the start of `bytes`. */
 function cutElf(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (bytes.length < 64 || view.getUint32(0) !== 0x7f454c46) {
-    throw new Error(`${MEMBER} in ${FALLBACK_PACKAGE} is not an ELF file`);
-  }
-  const sectionHeaders = Number(view.getBigUint64(0x28, true));
-  const end = sectionHeaders + view.getUint16(0x3a, true) * view.getUint16(0x3c, true);
+  const end = new ElfFile(bytes).endOffset;
   if (end > bytes.length) throw new Error(`${MEMBER} in ${FALLBACK_PACKAGE} is truncated`);
   return bytes.slice(0, end) as Uint8Array<ArrayBuffer>;
 }

@@ -41,3 +41,15 @@ export async function run(
   const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
   return { ok: result.success, code: result.code, text: decode(result.stdout) + decode(result.stderr) };
 }
+
+/** Like {@linkcode run}, but returns only the output. @throws {BuildError} if the command fails. */
+export async function output(
+  cwd: string,
+  command: string,
+  args: readonly string[],
+  env: Record<string, string> = {},
+): Promise<string> {
+  const { ok, text } = await run(cwd, command, args, env);
+  if (!ok) throw new BuildError(`${command} failed: ${text.trim()}`);
+  return text;
+}

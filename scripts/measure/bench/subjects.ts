@@ -2,11 +2,12 @@
  * The executables to compare: this project's, HashiCorp's (`peer`), and a program that does nothing (`floor`). The last
  * one shows what the runtime alone costs.
  */
-import { ARM64_LINUX } from "../../build/executable/arm64_runtime.ts";
+import { ARM64_LINUX } from "../../build/targets.ts";
 import { compileExecutable, largePageCompiler, type Program } from "../../build/executable/compile.ts";
 import { writeDenoWrapper } from "../../build/executable/deno_wrapper.ts";
 import { BuildError, run } from "../../build/executable/run.ts";
 import { RunningAgent } from "../../../tests/lab/agents.ts";
+import { measuredSerf } from "../measured_serf.ts";
 import type { Side } from "./meter.ts";
 
 export const AGENT_NAME = "bench";
@@ -45,7 +46,7 @@ async function findExecutables(root: string): Promise<{ ours: string; empty: str
   const program = await writeEmptyProgram(root);
   await compileExecutable(root, program, Deno.build.target, empty, true);
   if (Deno.build.target === ARM64_LINUX) await (await largePageCompiler(root))(program, empty);
-  return { ours: Deno.env.get("SERF_BINARY") || `${root}/dist/serf`, empty };
+  return { ours: measuredSerf(root), empty };
 }
 
 async function writeWrappers(root: string): Promise<{ ours: string; empty: string }> {

@@ -9,7 +9,8 @@ import { ProcessStage } from "../../../tests/lab/stories/process_stage.ts";
 import { SIMULATED_ONLY, STORY_NAMES } from "../../../tests/lab/stories/stories.ts";
 import { Storyteller } from "../../../tests/lab/stories/storyteller.ts";
 import { eventually, sleep } from "../../../tests/lab/agents.ts";
-import { existing, OURS, THEIRS } from "../../../tests/lab/binaries.ts";
+import { measuredSerf } from "../measured_serf.ts";
+import { THEIRS } from "../../../tests/lab/binaries.ts";
 import { ROOT } from "../../support/root.ts";
 import { count, markdownTable, type Progress, quantile } from "../tables.ts";
 
@@ -91,9 +92,9 @@ class Trial {
 
 /** Runs the clusters of all programs. @returns the results as a Markdown table. */
 export async function agentsTable(progress: Progress, { crashes, storiesMs } = FULL): Promise<string> {
-  const ours = OURS ?? existing(`${ROOT}/dist/serf`);
-  if (ours === undefined || THEIRS === undefined) {
-    throw new Error("needs both programs: run `deno task build`, and install Debian's package serf");
+  const ours = measuredSerf(ROOT);
+  if (THEIRS === undefined) {
+    throw new Error("HashiCorp's agent is missing. Install Debian's serf package");
   }
   const directory = await Deno.makeTempDir({ prefix: "serf-truth-" });
   progress(`logs: ${directory}; truth.log has the wrong reports`);

@@ -1,11 +1,9 @@
 import { zipSync } from "fflate";
 import { equal, throws } from "../../support/assert.ts";
-import {
-  ARM64_LINUX,
-  downloadedRuntime,
-  largePageRuntime,
-} from "../../../scripts/build/executable/arm64_runtime.ts";
-import { endAtLargePage } from "../../../scripts/build/executable/elf_pages.ts";
+import { largePageRuntime } from "../../../scripts/build/executable/arm64_runtime.ts";
+import { downloadedRuntime } from "../../../scripts/build/executable/original_runtime.ts";
+import { ARM64_LINUX } from "../../../scripts/build/targets.ts";
+import { endAtLargePage } from "../../../scripts/build/executable/elf/elf_pages.ts";
 
 const LOAD = 1;
 const NOTE = 4;
@@ -56,7 +54,7 @@ Deno.test("largePageRuntime() applies endAtLargePage() to the runtime that Deno 
     const runtime = elf([{ type: LOAD, start: 0x1000, bytes: 5 }]);
     await Deno.mkdir(downloads, { recursive: true });
     await Deno.writeFile(`${downloads}/denort-${ARM64_LINUX}.zip`, zipSync({ denort: runtime }));
-    const downloaded = await downloadedRuntime(`${directory}/deno`, "2.9.6");
+    const downloaded = await downloadedRuntime(`${directory}/deno`, "2.9.6", ARM64_LINUX);
     const file = await largePageRuntime(downloaded, "2.9.6", `${directory}/cache`);
     endAtLargePage(runtime);
     equal((await Deno.readFile(file)).toString(), runtime.toString());
