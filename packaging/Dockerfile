@@ -12,6 +12,7 @@ FROM debian:12-slim
 RUN apt-get update && apt-get install -y --no-install-recommends tini && rm -rf /var/lib/apt/lists/* \
   && mkdir /etc/serf /var/lib/serf
 COPY dist/serf /usr/local/bin/
+COPY LICENSE packaging/THIRD_PARTY_LICENSES* /usr/share/doc/serf/
 EXPOSE 7946/tcp 7946/udp
 # The container ends with the agent. With this variable, the agent first waits for its running handlers.
 ENV container=oci

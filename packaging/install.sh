@@ -45,8 +45,10 @@ is_lower() {
     LC_ALL=C sort -c -t . -k 1,1n -k 2,2n -k 3,3n -k 4,4 -k 5,5n 2>/dev/null
 }
 
-# Sets $system and $processor to the words in the names of archives, and $rpm_processor.
+# Sets $system and $processor to the words in the names of archives, and $rpm_processor. Sets $static if the dynamic
+# executable cannot run here.
 find_system() {
+  static=
   case $(uname -m) in
   x86_64 | amd64) processor=amd64 rpm_processor=x86_64 ;;
   aarch64 | arm64) processor=arm64 rpm_processor=aarch64 ;;
@@ -57,10 +59,9 @@ find_system() {
   Darwin) system=darwin && return ;;
   *) fail "This script is for Linux and macOS, not for $(uname -s). For Windows, download the release's zip file" ;;
   esac
-  glibc=$(getconf GNU_LIBC_VERSION 2>/dev/null) ||
-    fail "The executable needs glibc, but this system uses a different C library, such as musl. Use the container image"
+  glibc=$(getconf GNU_LIBC_VERSION 2>/dev/null) || { static=yes && return; }
   [ "$(getconf LONG_BIT)" = 64 ] || fail "The executable needs a 64-bit system, but this one is 32-bit"
-  if is_lower "${glibc#glibc }" 2.27; then fail "The executable needs glibc 2.27 or later, but this system has $glibc"; fi
+  if is_lower "${glibc#glibc }" 2.27; then static=yes; fi
 }
 
 # Sets $present to the installed executable and $present_version to its version, or both to "".
@@ -74,19 +75,59 @@ find_present() {
   present_version=$("$present" version 2>/dev/null | sed -n '1s/^[^0-9]*//p')
 }
 
+# Succeeds if the installed file has the ELF note of our static build. HashiCorp's executable can be static too.
+is_present_static() {
+  [ "$system" = linux ] && [ -n "$present" ] && head -c 4096 "$present" | tr -cd a-z- | grep -q serf-static
+}
+
+systemd_version() {
+  systemctl --version 2>/dev/null | sed -n '1s/^systemd \([0-9][0-9]*\).*/\1/p'
+}
+
+# A host keeps its static executable, unless our package manages the file. Sets $executable_only if a host with the static
+# executable cannot run the service.
+choose_executable() {
+  if is_present_static && [ "$(choose_format)" = archive ]; then static=yes; fi
+  executable_only=
+  [ -n "$static" ] || return 0
+  systemd=$(systemd_version)
+  [ "${systemd:-0}" -ge 244 ] || executable_only=yes
+}
+
+# FLAGS OF serf init. Without the service's user, `serf init` needs a directory to set up.
+check_init_flags() {
+  if [ $# = 0 ] || [ -z "$executable_only" ] || grep -qs ^_serf: /etc/passwd; then return; fi
+  while [ $# -gt 0 ]; do
+    case ${1#-} in
+    dir=?* | -dir=?* | print | -print | h | help | -help) return ;;
+    dir | -dir) [ -z "${2-}" ] || return 0 ;;
+    esac
+    shift
+  done
+  fail "Nothing was installed: without systemd 244 or later, 'serf init' needs a directory. Add -dir=/etc/serf"
+}
+
+# FILE
+is_in_package() {
+  dpkg-query -S "$1" || rpm -qf "$1" || pacman -Qo "$1" || apk info --who-owns "$1" | grep 'is owned by'
+} >/dev/null 2>&1
+
 # HashiCorp's versions begin with 0.
 confirm_replacement() {
   case $present_version in [1-9]*) return ;; esac
   if [ -z "$present" ] || [ -n "$may_replace" ]; then return; fi
+  # It may be our dynamic executable.
+  if [ -n "$static" ] && [ -z "$present_version" ]; then fail "$present does not run on this host. Add --replace to replace it"; fi
   has_terminal || fail "$present is HashiCorp's Serf. Read upgrade.md, and add --replace to replace it"
-  printf "%s is HashiCorp's Serf. Replace it, and restart its agent? [y/N] " "$present" >/dev/tty
+  if [ -n "$executable_only" ]; then question="Replace it?"; else question="Replace it, and restart its agent?"; fi
+  printf "%s is HashiCorp's Serf. %s [y/N] " "$present" "$question" >/dev/tty
   read -r answer </dev/tty || answer=
   case $answer in y | Y | yes) ;; *) fail "Nothing was changed" ;; esac
 }
 
 # Prints deb, rpm or archive. An executable that belongs to no package is upgraded in place.
 choose_format() {
-  if [ "$system" != linux ] || [ ! -w /usr/bin ]; then
+  if [ "$system" != linux ] || [ -n "$static" ] || [ ! -w /usr/bin ]; then
     echo archive
   elif has apt-get && dpkg-query -S "${present:-/usr/bin/dpkg}" >/dev/null 2>&1; then
     echo deb
@@ -103,6 +144,9 @@ download() {
   if has curl; then
     curl --fail --silent --show-error --location --connect-timeout 10 --speed-limit 1 --speed-time 30 --retry 1 \
       --output "$work/$1" "$url/$1" 2>"$work/error"
+  elif wget --help 2>&1 | grep -q BusyBox && ! wget --help 2>&1 | grep -q -e '-T SEC'; then
+    # If BusyBox was built without timeouts, -T crashes it.
+    wget -O "$work/$1" "$url/$1" 2>"$work/error"
   else
     # BusyBox has only -T, which also limits a pause in the transfer.
     LC_ALL=C wget -T 10 -t 2 -O "$work/$1" "$url/$1" 2>"$work/error"
@@ -124,6 +168,10 @@ fetch() {
   [ -n "$url" ] || fail "This script is not from a published release. Set SERF_RELEASE_URL to the location of the release files"
   has curl || has wget || fail "The download needs curl or wget. Install one of them"
   download SHA256SUMS
+  # A release can lack the static archive for ARM64.
+  if [ -n "$static" ] && ! grep -qF "$1" "$work/SHA256SUMS"; then
+    fail "This release has no static executable for $processor. Use another release, or the container image"
+  fi
   download "$1"
   wanted=$(while read -r sum file; do if [ "$file" = "$1" ]; then echo "$sum"; fi; done <"$work/SHA256SUMS")
   actual=$(if has sha256sum; then sha256sum; else shasum -a 256; fi <"$work/$1")
@@ -159,7 +207,10 @@ install_rpm() {
 }
 
 install_archive() {
-  folder=serf_${version}_${system}_$processor
+  if [ -n "$static" ] && [ -e "${present:-$serf}" ] && is_in_package "${present:-$serf}"; then
+    fail "${present:-$serf} belongs to a package, so it was not replaced. Remove the package, then rerun this command"
+  fi
+  folder=serf_${version}_${system}_$processor${static:+_static}
   fetch "$folder.tar.gz"
   tar -xzf "$work/$folder.tar.gz" -C "$work"
   if [ -n "$present" ]; then
@@ -172,12 +223,14 @@ install_archive() {
     serf=/opt/bin/serf
   fi
   mkdir -p "${serf%/*}"
-  has_service=$([ "$system" = linux ] && has systemctl && echo yes) || true
+  has_service=$([ "$system" = linux ] && [ -z "$executable_only" ] && has systemctl && echo yes) || true
   # The executable comes last, because its version tells a repeated run that all files are there.
   if [ -n "$has_service" ]; then install_service "$work/$folder"; fi
   # A running agent keeps the old file.
   staged=$(mktemp "$serf.XXXXXX")
-  install -m 755 "$work/$folder/serf" "$staged"
+  # `install` also sets the SELinux label, but some BusyBox builds lack it.
+  if has install; then install -m 755 "$work/$folder/serf" "$staged"; else cp "$work/$folder/serf" "$staged"; fi
+  chmod 755 "$staged"
   mv -f "$staged" "$serf"
   if [ -n "$has_service" ]; then start_service; fi
 }
@@ -220,11 +273,22 @@ install_unit() {
 
 # Succeeds if the executable is on this host without its service, for example because it was only copied.
 lacks_service() {
-  has systemctl && ! { getent passwd _serf >/dev/null && has_unit serf.service; }
+  [ -z "$executable_only" ] && has systemctl && ! { getent passwd _serf >/dev/null && has_unit serf.service; }
+}
+
+# FLAGS OF serf init. That command prints its own instructions for starting the agent.
+explain_missing_service() {
+  echo "serf: No service was installed or restarted, because the service needs systemd 244 or later."
+  if [ -n "$present" ]; then
+    echo "serf: If an agent is still running an earlier version, restart it yourself."
+  elif [ $# = 0 ]; then
+    echo "serf: To set up an encrypted cluster, run: $serf init -dir=/etc/serf"
+    echo "serf: Then start the agent from your init system, or run: $serf agent -config-dir=/etc/serf"
+  fi
 }
 
 warn_of_old_systemd() {
-  systemd=$(systemctl --version 2>/dev/null | sed -n '1s/^systemd \([0-9][0-9]*\).*/\1/p')
+  systemd=$(systemd_version)
   [ "${systemd:-244}" -ge 244 ] ||
     echo "serf: With systemd $systemd, the agent leaves its cluster on every restart. The service needs systemd 244 or later." >&2
 }
@@ -250,7 +314,7 @@ install_serf() {
   if is_lower "$version" "${present_version:-0}" || { [ "$present_version" = "$version" ] && ! lacks_service; }; then
     serf=$present
     echo "serf: Version $present_version is installed already."
-    finish_installation
+    [ -n "$executable_only" ] || finish_installation
     return
   fi
   case $(choose_format) in
@@ -282,7 +346,7 @@ result_field() {
 
 # Runs `serf init`, and starts the service that it names.
 set_up() {
-  has_systemd=$([ -d /run/systemd/system ] && echo yes) || true
+  has_systemd=$([ -z "$executable_only" ] && [ -d /run/systemd/system ] && echo yes) || true
   trap fail_set_up HUP INT TERM
   # The installation has started this agent without a key.
   if [ -n "$has_systemd" ] && [ -z "$present" ]; then systemctl --quiet disable --now serf.service; fi
@@ -299,7 +363,7 @@ set_up() {
     echo "serf: On a host that does not have serf yet, run this installer with -join=- instead."
   fi
   unit=$(result_field unit)
-  [ -n "$unit" ] || return 0
+  if [ -z "$unit" ] || [ -n "$executable_only" ]; then return; fi
   systemctl cat "$unit" | grep -q /etc/serf ||
     fail "Your unit $unit.service would run without the key. Add -config-dir=/etc/$unit to its command line, and restart it"
   if [ "$(result_field restart)" = true ]; then verb=restart; else verb=start; fi
@@ -318,6 +382,8 @@ find_system
 [ "$(id -u)" = 0 ] || fail "The installation needs root. Use sudo"
 choose_input "$@"
 find_present
+choose_executable
+check_init_flags "$@"
 confirm_replacement
 umask 022
 # apt reads the package as another user. The output of `serf init` has the secret.
@@ -328,6 +394,6 @@ trap 'exit 1' HUP INT TERM
 (umask 077 && : >"$work/output")
 chmod 755 "$work"
 install_serf </dev/null
-warn_of_old_systemd
+if [ -n "$executable_only" ]; then explain_missing_service "$@"; else warn_of_old_systemd; fi
 if [ $# -gt 0 ]; then set_up "$@"; fi
 }

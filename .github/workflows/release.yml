@@ -45,6 +45,8 @@ jobs:
           grep "^## ${GITHUB_REF_NAME#v} - [0-9]" CHANGELOG.md
       - if: runner.os == 'Linux'
         run: sudo apt-get update -qq && sudo apt-get install -y rpm
+      - run: deno run --allow-all scripts/build/fetch_licenses.ts
+      # This step skips the static archives, which come from the job `static`.
       - name: Build, pack
         run: deno task release --no-fallback "$TARGET"
       - name: Test the engine
@@ -94,8 +96,47 @@ jobs:
             dist/release/install.sh
             dist/release/*.tgz
           if-no-files-found: error
+  static:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { runner: ubuntu-24.04, target: x86_64-unknown-linux-gnu }
+          - { runner: ubuntu-24.04-arm, target: aarch64-unknown-linux-gnu }
+    runs-on: ${{ matrix.runner }}
+    # If the arm64 job fails, the release lacks only its two archives.
+    continue-on-error: ${{ matrix.target == 'aarch64-unknown-linux-gnu' }}
+    timeout-minutes: 90
+    env:
+      TARGET: ${{ matrix.target }}
+    steps:
+      - uses: actions/checkout@v6
+      - uses: denoland/setup-deno@v2
+        with:
+          deno-version: ${{ vars.RELEASE_DENO_VERSION || '2.9.6' }}
+      - run: deno run --allow-all scripts/build/fetch_licenses.ts
+      - name: Build and pack with Debian 12's glibc
+        run: |
+          docker run --rm --volume="$PWD:/serf" --workdir=/serf --volume="$(command -v deno):/usr/bin/deno:ro" \
+            debian:12 sh -ec '
+              sed -i "s/^Types: deb$/Types: deb deb-src/" /etc/apt/sources.list.d/debian.sources
+              apt-get update -qq
+              apt-get install -y -qq --no-install-recommends gcc libc6-dev git ca-certificates
+              git config --global safe.directory /serf
+              deno run --allow-all scripts/build/release_static.ts'
+          sudo chown -R "$USER" .
+      - name: Test the executable
+        run: |
+          (cd "$RUNNER_TEMP" && sudo apt-get update -qq && apt-get download serf && dpkg-deb --extract serf_*.deb hashicorp)
+          export HASHICORP_SERF="$RUNNER_TEMP/hashicorp/usr/bin/serf"
+          SERF_BINARY="$PWD/dist/static/$TARGET/serf" deno task test:binary
+      - uses: actions/upload-artifact@v7
+        with:
+          name: ${{ matrix.target }}-static
+          path: dist/release/*.tar.gz
+          if-no-files-found: error
   publish:
-    needs: [full, build]
+    needs: [full, build, static]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -9,17 +9,22 @@
  * If Deno's runtime for a target cannot be downloaded, the target is reported and left out. If no runtime can be
  * downloaded, Linux x64 is built with the fallback runtime of `scripts/build/build.ts`, unless `--no-fallback` forbids it.
  *
+ * Each Linux target also gets a static archive, which needs Debian 12's C compiler. If that archive cannot be built, it
+ * is skipped with a note, and the exit code stays the same.
+ *
  * Exit codes: 0 when all archives were created, 2 when a target was left out, 1 after an error.
  */
 import { rm } from "node:fs/promises";
 import { RELEASE } from "../../lib/version.ts";
 import { BuildError, run } from "./executable/run.ts";
+import { STATIC_TARGETS } from "./executable/static/architectures.ts";
 import { packageName, packDebian } from "./debian_package.ts";
 import { generatedDocs } from "./docs/generated_docs.ts";
 import { installScript, releaseUrl } from "./install_script.ts";
 import { archiveNames, packRelease, packXz, readReleaseFiles, sumsOf } from "./release_archive.ts";
 import { ROOT } from "../support/root.ts";
 import { packRpm, rpmName } from "./rpm_package.ts";
+import { releaseStatic } from "./static_archive.ts";
 import { executableFor, EXIT_UNREACHABLE, TARGETS } from "./targets.ts";
 
 const BINARIES = `${ROOT}/dist/targets`;
@@ -61,6 +66,12 @@ async function release(target: string, mayFallBack: boolean): Promise<Map<string
   if (rpm !== undefined) archives.set(rpm, await packRpm(ROOT, RELEASE, target, files));
   const debian = packageName(RELEASE, target);
   if (debian !== undefined) archives.set(debian, await packDebian(ROOT, RELEASE, target, files));
+  if (STATIC_TARGETS.includes(target)) {
+    await releaseStatic(ROOT, target, mayFallBack).then(
+      (archive) => archives.set(...archive),
+      (error) => console.error(`${target}: skipped the static archive: ${error.message}`),
+    );
+  }
   return archives;
 }
 

@@ -1,7 +1,7 @@
 /** How long an agent searches for a failed member after a restart. The member returns without a join address. */
 import { eventually, PATIENCE_MS, type RunningAgent, sleep } from "../lab/agents.ts";
 import { type Pair, testPairs } from "../support/agent_pair.ts";
-import { CAN_FAKE_TIME, FakeTime } from "../support/fake_time.ts";
+import { FakeTime, needingFakeTime } from "../support/fake_time.ts";
 
 const RETRY = { retry_interval: "2s" };
 
@@ -32,7 +32,11 @@ testPairs("e2e: after a restart, a failed member is contacted", 219, {
     await failBoth(pair, await pair.form(options));
     await expectReturn(pair, options);
   },
+});
 
+const WRONG_CLOCK = needingFakeTime("e2e: after a restart with a wrong clock, a failed member is contacted");
+
+testPairs(WRONG_CLOCK.name, 219, {
   async "even if one boot in between was in 1970"(pair) {
     await failBoth(pair, await pair.form(RETRY));
     await (await pair.startAgent(RETRY, clockIn1970(pair).env)).signal("SIGTERM");
@@ -43,4 +47,4 @@ testPairs("e2e: after a restart, a failed member is contacted", 219, {
     await failBoth(pair, await pair.form(RETRY, clockIn1970(pair).env));
     await expectReturn(pair, RETRY);
   },
-}, !CAN_FAKE_TIME);
+}, WRONG_CLOCK.ignore);

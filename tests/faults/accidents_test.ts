@@ -4,7 +4,7 @@
  */
 import { deepEqual, match, ok } from "../support/assert.ts";
 import { Doctor } from "../support/doctor.ts";
-import { CAN_FAKE_TIME, FakeTime } from "../support/fake_time.ts";
+import { FakeTime, needingFakeTime } from "../support/fake_time.ts";
 import { eventually, sleep } from "../lab/agents.ts";
 import { type FaultCluster, testFaults } from "../lab/faults/fault_cluster.ts";
 import { CAN_FILTER, Firewall } from "../lab/network/firewall.ts";
@@ -35,7 +35,7 @@ testFaults(
       match(finding!.text, /only replies/);
     });
 
-    await step("it finds a clock that is hours off", async () => {
+    await step(needingFakeTime("it finds a clock that is hours off"), async () => {
       const time = new FakeTime(`${cluster.directory}/time`);
       time.setOffset(CLOCK_S);
       await cluster.agent("o05").leave();
@@ -89,7 +89,7 @@ testFaults(
       ok(finding!.evidence.includes(`o08 joined ${address} at that time.`), JSON.stringify(finding));
     });
   },
-  CAN_FILTER && CAN_FAKE_TIME,
+  CAN_FILTER,
   [...MEMBERS, ...OTHERS],
 );
 

@@ -6,7 +6,7 @@ import { equal, ok } from "../support/assert.ts";
 import { eventually, sleep } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
 import { CpuQuota } from "../support/cpu_quota.ts";
-import { CAN_FAKE_TIME, FakeTime } from "../support/fake_time.ts";
+import { FakeTime, needingFakeTime } from "../support/fake_time.ts";
 import { CAN_MOUNT, SmallDisk } from "../support/namespaces.ts";
 import {
   AGREE_MS,
@@ -118,11 +118,11 @@ testFaults("faults: a fault of some members does not harm the others", 3, async 
 
   await step("a full disk has space again: the snapshot is rewritten and works", () => fillDisk(cluster));
   await step(
-    "the wall clock changes: the cluster is not affected",
+    needingFakeTime("the wall clock changes: the cluster is not affected"),
     () => stepClock(cluster),
   );
   cluster.nothingCameTwice();
-}, CAN_MOUNT && CAN_FAKE_TIME);
+}, CAN_MOUNT);
 
 /** Restarts a member with other options. */
 async function restart(

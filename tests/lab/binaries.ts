@@ -1,7 +1,11 @@
 /** Finds our executable and HashiCorp's, and registers tests that need them. */
+import { STATIC_MARK } from "../../scripts/build/executable/static/linker_inputs.ts";
 
 /** The path of our executable, from $SERF_BINARY. Undefined when that variable names no file. */
 export const OURS: string | undefined = existing(Deno.env.get("SERF_BINARY"));
+
+/** The path of our static executable, from $SERF_STATIC, for the tests that are specifically about it. */
+export const STATIC: string | undefined = existing(Deno.env.get("SERF_STATIC"));
 
 /** The path of HashiCorp's executable, from $HASHICORP_SERF or Debian's package. Undefined when it is not installed. */
 export const THEIRS: string | undefined = existing(Deno.env.get("HASHICORP_SERF") ?? "/usr/bin/serf");
@@ -28,8 +32,17 @@ export function existing(path: string | undefined): string | undefined {
 
 /** True for a script in place of an executable, as `deno task build --run-with-deno` writes it. */
 export function isScript(path: string): boolean {
+  return startOf(path).startsWith("#!");
+}
+
+/** True for the result of `deno task build --static`. */
+export function isStatic(path: string): boolean {
+  return startOf(path).includes(`${STATIC_MARK}\0`);
+}
+
+function startOf(path: string): string {
   using file = Deno.openSync(path);
-  const start = new Uint8Array(2);
+  const start = new Uint8Array(4096);
   file.readSync(start);
-  return new TextDecoder().decode(start) === "#!";
+  return new TextDecoder().decode(start);
 }

@@ -1,12 +1,18 @@
 /** Changes the wall clock of one process while the process runs. Its monotonic clock does not change. */
+import { existing, isStatic, OURS } from "../lab/binaries.ts";
 
 /** A library from Debian's package libfaketime. It replaces the clock functions of the C library. */
 const LIBRARY = "libfaketimeMT.so.1";
 const ARCHITECTURES = ["x86_64-linux-gnu", "aarch64-linux-gnu"];
-const FOUND = ARCHITECTURES.map((name) => `/usr/lib/${name}/faketime/${LIBRARY}`).find(isFile);
+const FOUND = ARCHITECTURES.map((name) => `/usr/lib/${name}/faketime/${LIBRARY}`).find(existing);
 
-/** True if libfaketime is installed. If not, the tests that need it are ignored. */
-export const CAN_FAKE_TIME: boolean = FOUND !== undefined;
+/** Options for a test or step that needs {@linkcode FakeTime}. If it must be skipped, its name says why. */
+export function needingFakeTime(name: string): { name: string; ignore: boolean } {
+  const skip = (reason: string) => ({ name: `${name} (skipped: ${reason})`, ignore: true });
+  if (FOUND === undefined) return skip("this host lacks libfaketime");
+  if (OURS !== undefined && isStatic(OURS)) return skip("a static executable cannot load libfaketime");
+  return { name, ignore: false };
+}
 
 export class FakeTime {
   /** The environment variables with which the process must be started. */
@@ -40,13 +46,5 @@ export class FakeTime {
         if (!(error instanceof Deno.errors.NotFound)) throw error;
       }
     }
-  }
-}
-
-function isFile(path: string): boolean {
-  try {
-    return Deno.statSync(path).isFile;
-  } catch {
-    return false;
   }
 }

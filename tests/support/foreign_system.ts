@@ -6,9 +6,13 @@
  */
 import { bundle } from "../../scripts/build/executable/bundle.ts";
 import { packEngine } from "../../scripts/build/executable/code_cache.ts";
+import { ElfFile, PT } from "../../scripts/build/executable/elf/elf_file.ts";
 import { ENTRY } from "../../scripts/build/executable/file_names.ts";
+import { linkStatically } from "../../scripts/build/executable/static/link.ts";
+import { Toolchain } from "../../scripts/build/executable/static/toolchain.ts";
+import { ARM64_LINUX } from "../../scripts/build/targets.ts";
 import { ROOT } from "../../scripts/support/root.ts";
-import { ok } from "./assert.ts";
+import { equal, ok } from "./assert.ts";
 import { runCommand } from "../lab/agents.ts";
 
 /** The directory of the Debian system that contains the emulators; undefined if the variable is not set. */
@@ -25,6 +29,8 @@ export interface ForeignSystem {
   readonly program: string;
   /** A shell command that prepares the emulator. It runs once, before the first start of the runtime. */
   readonly preparation: string;
+  /** If set, `deno` is linked statically for this target, and saved as `static-deno`. */
+  readonly staticTarget?: string;
 }
 
 const WINE = "env WINEARCH=win64 WINEDLLOVERRIDES=mscoree,mshtml= WINEDEBUG=-all /usr/lib/wine";
@@ -35,6 +41,13 @@ export const LINUX_ARM64: ForeignSystem = {
   command: "qemu-aarch64 /opt/linux-arm64-glibc/package/deno",
   program: `/serf/${ENTRY}`,
   preparation: "true",
+};
+
+export const STATIC_ARM64: ForeignSystem = {
+  ...LINUX_ARM64,
+  name: "Linux arm64 (static)",
+  command: "qemu-aarch64 /opt/linux-arm64-glibc/static-deno",
+  staticTarget: ARM64_LINUX,
 };
 
 export const WINDOWS: ForeignSystem = {
@@ -73,6 +86,7 @@ export async function foreignSerf(system: ForeignSystem, directory: string): Pro
   if (!await Deno.stat(runtime).then(() => true, () => false)) {
     await installRuntime(system, directory, runtime);
   }
+  if (system.staticTarget !== undefined) await linkRuntime(runtime, system.staticTarget);
   const file = `${directory}/serf-${system.runtime}`;
   const program = `#!/bin/sh\n${inDebian(`${system.command} ${OPTIONS}`)} '${system.program}' "$@"\n`;
   await Deno.writeTextFile(file, program, { mode: 0o755 });
@@ -92,6 +106,19 @@ exec unshare --mount --pid --fork --kill-child sh -c '
   mkdir -p "$root/run/user" && mount -t tmpfs tmpfs "$root/run/user" && mkdir -m 700 "$root/run/user/0" &&
   exec chroot "$root" ${command} "$@"
 ' serf "${DEBIAN_ROOT}"`;
+}
+
+async function linkRuntime(runtime: string, target: string): Promise<void> {
+  const linked = await linkStatically(
+    await Deno.readFile(`${runtime}/package/deno`),
+    await Toolchain.find(target),
+  );
+  // The emulator has small pages, so only the headers can show that larger pages would work.
+  const segments = new ElfFile(linked).segments(PT.LOAD);
+  for (const { address, offset } of segments) equal((address - offset) % 0x10000, 0);
+  equal((segments.at(-1)!.address + segments.at(-1)!.memoryBytes) % 0x10000, 0);
+  ok(!segments.some(({ isWritable, isExecutable }) => isWritable && isExecutable));
+  await Deno.writeFile(`${runtime}/static-deno`, linked, { mode: 0o755 });
 }
 
 async function installRuntime(system: ForeignSystem, directory: string, target: string): Promise<void> {

@@ -6,6 +6,7 @@ import { equal } from "../support/assert.ts";
 import { type CommandResult, eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { existing, OURS } from "../lab/binaries.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
+import { shell } from "../support/installation.ts";
 import { Nspawn } from "../support/nspawn.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 
@@ -46,6 +47,7 @@ export async function buildOurs(folder: string, tag: string, ...args: string[]):
   await addBase(folder, "debian:12-slim", BASE!);
   await Deno.mkdir(`${folder}/context/dist`, { recursive: true });
   await Deno.copyFile(OURS!, `${folder}/context/dist/serf`);
+  await shell(ROOT, `cp --parents LICENSE packaging/THIRD_PARTY_LICENSES ${folder}/context`);
   return await build(folder, tag, `--file=${ROOT}/packaging/Dockerfile`, ...args);
 }
 

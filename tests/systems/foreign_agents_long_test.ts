@@ -7,6 +7,7 @@ import {
   foreignSerf,
   type ForeignSystem,
   LINUX_ARM64,
+  STATIC_ARM64,
   WINDOWS,
 } from "../support/foreign_system.ts";
 import { CAN_FILTER } from "../lab/network/firewall.ts";
@@ -17,6 +18,7 @@ const LIMIT_MS = 300_000;
 
 // The shell starts another program for these handlers.
 testSystem(LINUX_ARM64, "127.16.1", "/bin/echo here");
+testSystem(STATIC_ARM64, "127.16.3", "/bin/echo here");
 testSystem(WINDOWS, "127.16.2", "cmd /C echo here");
 
 Deno.test({

@@ -1,11 +1,12 @@
 /** The `install.sh` of a release in booted hosts, each of which serves the release on its loopback address. */
-import { OURS } from "../lab/binaries.ts";
+import { OURS, STATIC } from "../lab/binaries.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { installScript } from "../../scripts/build/install_script.ts";
 import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../scripts/build/release_archive.ts";
+import { installedGlibc, packStatic } from "../../scripts/build/static_archive.ts";
 import { releasedSerf, releasedSources, RELEASES } from "../../scripts/check/released.ts";
 import { ROOT } from "../../scripts/support/root.ts";
-import { equal, match, notEqual } from "../support/assert.ts";
+import { equal, match, notEqual, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
@@ -22,7 +23,7 @@ const PIPED = `cat ${SCRIPT} | setsid --wait sh -s --`;
 const AGENT = "systemctl show -P InvocationID serf";
 const KEY = btoa("sixteen bytes ok");
 const BLOCKS = codeBlocks(await readDocument("docs/install.md"));
-const [FIRST, FURTHER] = BLOCKS[0]!.text.split("\n");
+const [FIRST, FURTHER] = BLOCKS.find(({ text }) => text.includes("install.sh"))!.text.split("\n");
 
 testServices(
   "install.sh sets up new hosts as members, and upgrades each kind of installation",
@@ -52,7 +53,9 @@ testServices(
       "it does not overwrite other programs' files": () => keepsOtherFiles(two),
       "it installs to /usr/bin if there is no package manager": () => usesUsrBin(two),
       "it installs to /opt/bin if /usr is read-only": () => usesOptBin(two),
+      "it installs the static executable if glibc is too old, and keeps it static": () => usesStatic(two),
       "it uses rpm if apt-get is missing": () => usesRpm(two, shared),
+      "it does not replace an RPM's file with the static executable": () => keepsPackagedFile(two),
       "it works if rpm requires signatures": () => withSignatures(two),
       "it waits if another program holds rpm's lock": () => withLock(two),
       "it installs the licenses even if rpm excludes documentation": () => withoutDocs(two),
@@ -63,11 +66,13 @@ testServices(
 );
 
 async function publish(shared: string): Promise<void> {
+  ok(STATIC, "set SERF_STATIC to the result of 'deno task build --static'");
   const archive = archiveNames(RELEASE, TARGET)[1]!;
   const files = new Map([
     [archive, packRelease(await readReleaseFiles(ROOT, TARGET, OURS!), archive)],
     [`serf_${RELEASE}_amd64.deb`, await Deno.readFile(`${shared}/ours.deb`)],
     await ourRpm(RELEASE),
+    await packStatic(ROOT, TARGET, STATIC!, await installedGlibc(TARGET)),
     ["install.sh", await installScript(ROOT, RELEASE, URL)],
   ]);
   await Deno.mkdir(`${shared}/release/damaged`, { recursive: true });
@@ -86,9 +91,7 @@ function pretend(program: string, script: string): string {
 
 async function refuses(host: BootedDebian): Promise<void> {
   const cases = [
-    [pretend("getconf", "exit 1"), /such as musl/],
     [pretend("getconf", 'test $1 = LONG_BIT && echo 32 || echo "glibc 2.36"'), /needs a 64-bit system/],
-    [pretend("getconf", 'test $1 = LONG_BIT && echo 64 || echo "glibc 2.9"'), /needs glibc 2\.27/],
     [pretend("uname", "echo armv7l"), /Unsupported architecture armv7l/],
     [`runuser -u nobody -- sh ${SCRIPT}`, /needs root/],
     [`${PIPED} -join=-`, /needs a terminal/],
@@ -220,7 +223,7 @@ const REMOVE = `systemctl stop 'serf*'; find /usr/local/bin /opt /etc/systemd/sy
 
 /** The README copies the executable, and has no service. */
 async function completesCopy(host: BootedDebian): Promise<void> {
-  await host.run(`set -e; tar -xzf /shared/release/*.tar.gz -C /tmp; cp /tmp/serf_*/serf /usr/local/bin
+  await host.run(`set -e; tar -xzf /shared/release/*64.tar.gz -C /tmp; cp /tmp/serf_*/serf /usr/local/bin
     userdel _serf; ${PIPED} -access=group`);
   equal(await host.run("systemctl is-enabled serf; serf members | cut -c 1-3"), "enabled\ntwo\n");
 
@@ -248,6 +251,36 @@ async function usesOptBin(host: BootedDebian): Promise<void> {
     "inactive\ndisabled\nenabled\n",
   );
   await host.run(`umount --lazy /usr; ${REMOVE}`);
+}
+
+const WITH_OLD_GLIBC = pretend("getconf", 'test $1 = LONG_BIT && echo 64 || echo "glibc 2.9"');
+const LOADS_GLIBC = "grep -q libc.so /proc/$(systemctl show -P MainPID serf)/maps";
+
+/** A command that installs the same files as a later release. */
+const UPGRADE = `set -e; mkdir -p /root/later; cd /root/later; cp /shared/ours.deb serf_99.0.0_amd64.deb
+  tar -xzf /shared/release/*_static.tar.gz --transform=s/${RELEASE}/99.0.0/; name=serf_99.0.0_linux_amd64_static
+  tar -c $name | gzip -1 >$name.tar.gz; sha256sum *.deb *.gz >SHA256SUMS
+  sed s/${RELEASE}/99.0.0/ ${SCRIPT} | SERF_RELEASE_URL=file://$PWD sh`;
+
+async function usesStatic(host: BootedDebian): Promise<void> {
+  match(await host.run(`${WITH_OLD_GLIBC} -access=group`), /The service serf runs/);
+  const agent = await host.run(AGENT);
+  match(await host.run(UPGRADE), /Downloading \S+_static\.tar\.gz/);
+  notEqual(await host.run(AGENT), agent);
+  await host.run(`serf members && ! ${LOADS_GLIBC}`);
+
+  await host.run(`${REMOVE}; mv /usr/bin/serf /root/static; ${PIPED}`);
+  await keepsPackagedFile(host);
+  // If someone has replaced the package's file, the package is still upgraded as a whole.
+  match(await host.run(`mv /root/static /usr/bin/serf; ${UPGRADE}`), /Downloading \S+\.deb/);
+  await host.run(`${LOADS_GLIBC} && dpkg --purge serf`);
+  await host.run(REMOVE);
+}
+
+async function keepsPackagedFile(host: BootedDebian): Promise<void> {
+  await host.run("mv /usr/bin/serf /root/packaged; install /shared/hashicorp-serf /usr/bin/serf");
+  match((await host.try(`${WITH_OLD_GLIBC} --replace`)).stdout, /^serf: \S+ belongs to a package/);
+  await host.run("cmp /shared/hashicorp-serf /usr/bin/serf && mv /root/packaged /usr/bin/serf");
 }
 
 async function usesRpm(host: BootedDebian, shared: string): Promise<void> {

@@ -261,7 +261,10 @@ async function turnOfLargeCluster(): Promise<Deno.FsFile> {
 }
 
 /** Runs one step of a test, and then removes all faults from the network. After a failure, the next step also runs. */
-export type Step = (title: string, run: () => Promise<void>) => Promise<void>;
+export type Step = (
+  title: string | { name: string; ignore: boolean },
+  run: () => Promise<void>,
+) => Promise<void>;
 
 /**
  * Registers a test with a cluster of its own.
@@ -280,7 +283,8 @@ export function testFaults(
     withCluster(seed, async (cluster) => {
       let hasFailed = false;
       await run(cluster, async (title, runStep) => {
-        if (!await t.step(title, runStep)) hasFailed = true;
+        const step = typeof title === "string" ? { name: title, ignore: false } : title;
+        if (!await t.step({ ...step, fn: runStep }) && !step.ignore) hasFailed = true;
         cluster.lab.setAll({});
       });
       ok(!hasFailed, "a step has failed");
