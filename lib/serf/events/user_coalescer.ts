@@ -16,6 +16,8 @@ const BYTES_MAX = 4 * 1024 * 1024;
 export class UserCoalescer {
   /** Called when an event enters the buffer, and again when the event leaves the buffer. */
   onBuffered: (event: UserEvent, isBuffered: boolean) => void = () => {};
+  /** Called when an event is dropped while a newer one with the same name is in the buffer. */
+  onDropped: (dropped: UserEvent, kept: UserEvent) => void = () => {};
   readonly #window: Coalescer;
   readonly #deliver: (event: UserEvent) => void;
   /** Used to compare Lamport times. They wrap around, so a plain `<` would be wrong. */
@@ -37,7 +39,8 @@ export class UserCoalescer {
 
   onEvent(event: UserEvent): void {
     if (!event.coalesce) return this.#pass(event);
-    if (!event.isOutdated) this.#collect(event);
+    if (event.isOutdated) this.#drop(event);
+    else this.#collect(event);
     // As in HashiCorp's agents, every event extends the coalescing window, even one that was discarded as outdated.
     this.#window.onEvent();
     if (this.#count >= EVENTS_MAX || this.#bytes >= BYTES_MAX) this.#window.deliverNow();
@@ -55,7 +58,7 @@ export class UserCoalescer {
    * `stamp`). If the sender did allow coalescing, the buffer is flushed first to keep the events in order.
    */
   #pass(event: UserEvent): void {
-    if (event.isOutdated) return;
+    if (event.isOutdated) return this.#drop(event);
     if (event.id?.stamp) this.#window.deliverNow();
     this.#deliver(event);
   }
@@ -73,10 +76,16 @@ export class UserCoalescer {
       if (event.id !== undefined) this.#latest.delete(event.name);
       this.#latest.set(event.name, [event]);
       this.#setBuffered(event, true);
+      for (const old of known ?? []) this.#drop(old);
     } else if (known[0]!.lTime === event.lTime) {
       known.push(event);
       this.#setBuffered(event, true);
-    }
+    } else this.#drop(event);
+  }
+
+  #drop(event: UserEvent): void {
+    const kept = this.#latest.get(event.name)?.[0];
+    if (kept !== undefined) this.onDropped(event, kept);
   }
 
   #setBuffered(event: UserEvent, isBuffered: boolean): void {
