@@ -136,7 +136,8 @@ export async function runScriptFor(
     if (isCondition && failure === "") return hasDeclined ? reportNoResponse(event, "") : undefined;
     if (failure !== "" || output.total === 0) reportNoResponse(event, failure);
     if (failure !== "") {
-      fail(abort.signal.aborted ? failure : explainFailure(failure, output.bytes(), script));
+      // This log line quotes the whole command, so masking its arguments in the output would hide nothing.
+      fail(abort.signal.aborted ? failure : explainFailure(failure, output.bytes(), ""));
     } else if (bytes !== undefined && !isStopped()) respond(event, bytes, log);
     else if (event.type === "query" && output.total > LONG_MESSAGE_BYTES_MAX) {
       event.reportUnsent?.(`${RequestFault.tooMuchOutput} ${LONG_MESSAGE_BYTES_MAX} bytes`);

@@ -41,6 +41,7 @@ export function lastLineOf(output: Uint8Array, script: string): string {
 /**
  * Adds the last line of the output to a failure such as `exit status 126`. A failure with a colon already explains
  * itself.
+ * @param script the command line whose arguments are masked, or "" to mask only tokens.
  */
 export function explainFailure(failure: string, output: Uint8Array, script: string): string {
   const line = failure.includes(": ") ? "" : lastLineOf(output, script);

@@ -374,3 +374,16 @@ Deno.test("EventHandlers.replace() applies new limits to the events that wait", 
   await settle();
   deepEqual(fixture.running, ["x"]);
 });
+
+Deno.test("a failed script's arguments are masked in the report, but not in the log line that quotes them", async () => {
+  const command = "./f.sh production /etc/web.cfg";
+  const fixture = new Fixture(command);
+  fixture.handlers.onEvent(userEvent("deploy"));
+  fixture.script.print("cannot open /etc/web.cfg for production as serf-token-0a1b\n");
+  await fixture.end(fixture.script, "exit status 1");
+  equal(
+    fixture.lines.at(-1),
+    `[ERR] agent: Error invoking script '${command}': exit status 1: cannot open /etc/web.cfg for production as ...`,
+  );
+  equal(fixture.handlers.reports()[0].lastLine, "cannot open ... for ... as ...");
+});
