@@ -62,10 +62,24 @@ export async function planRollout(
     ? await planRollback(leader, fleet, settings, members, plan, firstTurn)
     : await planForward(leader, fleet, settings, members, plan);
   const retains = retainsWith(settings, specific) && targets.length > 0;
+  const ordered = withOrder(leader.cluster, fleet, settings, specific);
+  const unobserved = firstTurn === undefined ? observeWarnings(fleet, settings, ordered) : [];
   return {
-    ...withOrder(leader.cluster, fleet, settings, specific),
+    ...ordered,
+    warnings: [...ordered.warnings, ...unobserved],
     isMinority: retains && !settings.retainMinority && isMinority(fleet, members),
   };
+}
+
+/** A host without a health check is `ok` as soon as its handlers exit, however long the user wants to observe it. */
+function observeWarnings(fleet: Fleet, settings: Settings, { targets, current }: RolloutPlan): string[] {
+  if (!settings.asksToObserve || settings.isAutomatic) return [];
+  const skipped = new Set(current);
+  const unchecked = targets.filter((name) => !skipped.has(name) && fleet.host(name).checks.length === 0);
+  return unchecked.length === 0 ? [] : [
+    `-observe has no health check to watch on ${listNames(unchecked.sort())}. ` +
+    "Add one for the handler's services. Drained services and 'may_fail' checks don't count",
+  ];
 }
 
 /** True if the payload will be retained at the end, provided that nothing fails. */

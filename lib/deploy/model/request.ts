@@ -65,8 +65,10 @@ export const SETTINGS = objectOf({
   hasNamedVersion: FLAG,
   /** True for a rollback started by `-auto-rollback`. */
   isAutomatic: FLAG,
+  /** True if the user gave a nonzero `-observe`, rather than relying on the default. */
+  asksToObserve: FLAG,
   ...OPTION_SCHEMAS,
-}, ["kept", "keptWarning", "alsoNodes", "since", "hasNamedVersion", "isAutomatic"]);
+}, ["kept", "keptWarning", "alsoNodes", "since", "hasNamedVersion", "isAutomatic", "asksToObserve"]);
 export type Settings = Of<typeof SETTINGS>;
 
 /** @throws {Error} for an invalid request. */
@@ -87,6 +89,7 @@ export function settingsOf(request: RolloutRequest): Settings {
     filterTags: Object.fromEntries(filterTags),
     takesBack: [],
     ...options,
+    ...request.observe && options.observeMs > 0 && { asksToObserve: true },
   };
 }
 
