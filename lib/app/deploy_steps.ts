@@ -18,7 +18,7 @@ import { checkTextSize } from "./saved_text.ts";
 import { DEPLOYMENT, type Deployment } from "./sent_files.ts";
 import { outputOf, quote } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
-import { linesOnDroppedVariables, notesOnSwitch } from "./switch_notes.ts";
+import { linesOnDroppedVariables, notesOnChangedVariables, notesOnSwitch } from "./switch_notes.ts";
 import { ENV_SCRIPT, envScript, SENT_ENV } from "./variables.ts";
 import type { Version, Versions } from "./versions.ts";
 
@@ -69,8 +69,10 @@ export async function switchVersion(context: StepContext): Promise<void> {
   }
   for (const process of processes) await recordReach(process, trigger, context);
   const notes = notesOnSwitch(version, versions, processes);
+  const changes = notesOnChangedVariables(version, versions);
   await versions.switchTo(version, label);
   caller.say([`installed ${label}`, ...notes].join(". "));
+  for (const line of changes) caller.say(line);
 }
 
 /** The `address` check requires a process to stay public if it was in the previous version. Rollbacks are exempt. */

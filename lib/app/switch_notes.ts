@@ -8,6 +8,8 @@ import { ENV_SCRIPT, variablesIn } from "./variables.ts";
 import type { Version, Versions } from "./versions.ts";
 
 const LISTED_MAX = 5;
+/** The start of the note that comes last in a host's result, even after the notes about restarts. */
+export const CHANGED_NOTE = "Changed in .env: ";
 
 /** Call this before the switch. The most serious notes come first, because a host's result may be truncated. */
 export function notesOnSwitch(version: Version, versions: Versions, processes: readonly Process[]): string[] {
@@ -30,6 +32,18 @@ export function notesOnSwitch(version: Version, versions: Versions, processes: r
   ];
 }
 
+/**
+ * Call this before the switch. Added variables count too, because an outdated `.env` can bring back one that was
+ * removed. They are listed last, because the list may be shortened.
+ */
+export function notesOnChangedVariables(version: Version, { running }: Versions): string[] {
+  if (running === undefined) return [];
+  const [before, after] = [variablesOf(running), variablesOf(version)];
+  const changed = [...new Set([...before.keys(), ...after.keys()])]
+    .filter((name) => after.has(name) && after.get(name) !== before.get(name));
+  return changed.length === 0 ? [] : [CHANGED_NOTE + shortList(changed)];
+}
+
 /** Lists all dropped variables in the deployment log, if they don't fit in the note. */
 export function linesOnDroppedVariables(version: Version, versions: Versions): string[] {
   const dropped = droppedVariables(version, versions);
@@ -40,7 +54,7 @@ export function linesOnDroppedVariables(version: Version, versions: Versions): s
 
 function droppedVariables(version: Version, { running }: Versions): string[] {
   const kept = variablesOf(version);
-  return [...variablesOf(running)].filter((name) => !kept.has(name));
+  return [...variablesOf(running).keys()].filter((name) => !kept.has(name));
 }
 
 function shortList(names: readonly string[]): string {
@@ -54,7 +68,7 @@ function linesOf({ path }: Version): string[] {
   return names.filter((name) => !name.startsWith(".")).sort();
 }
 
-function variablesOf(version: Version | undefined): Set<string> {
+function variablesOf(version: Version | undefined): Map<string, string> {
   const script = version && attempt(() => Deno.readTextFileSync(`${version.path}/${ENV_SCRIPT}`));
-  return new Set(variablesIn(script ?? "").keys());
+  return variablesIn(script ?? "");
 }

@@ -51,13 +51,13 @@ async function variables(host: BootedDebian): Promise<void> {
 
   const { text } = codeBlocks(await readDocument("docs/apps.md")).find(({ text }) => text.includes("EDITOR"));
   const recipe = `EDITOR='sed -i s/two/three/'\n${text.replace("rollout", "rollout -observe=0")}`;
-  match(await host.run(`cd /root; sh -ec ${quoted(recipe)}`), /ok .* installed v1$/m);
+  match(await host.run(`cd /root; sh -ec ${quoted(recipe)}`), /ok .* installed v1\. Changed in \.env: B$/m);
   equal(await host.run(print), "it's\nnew|three|");
 
   // Windows PowerShell saves files as UTF-16.
   await host.run("printf '# kept\\r\\nB=s3cret' | iconv -t UTF-16 >/root/.env");
   const output = await host.run(`${ROLLOUT} -file=.env shop v1`);
-  match(output, /ok .* installed v1\. Dropped from \.env: A$/m);
+  match(output, /ok .* installed v1\. Dropped from \.env: A\. Changed in \.env: B$/m);
   await host.run("serf app env shop | cmp - /root/.env");
   equal(await failure(host, "runuser -u nobody -- serf app env shop 2>/dev/null"), "");
   match(await failure(host, "serf app env shop 2>&1 >/dev/full"), /^Error writing the file/);

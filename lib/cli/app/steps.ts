@@ -6,6 +6,7 @@ import { parseApp, parseAppName, stateDirectory, type Step, STEPS } from "../../
 import { prepare, switchVersion } from "../../app/deploy_steps.ts";
 import { chunksOf, type Deployment, readSentFiles } from "../../app/sent_files.ts";
 import { Caller, callStep, dialStep, standardChannel } from "../../app/step_protocol.ts";
+import { CHANGED_NOTE } from "../../app/switch_notes.ts";
 import { Versions } from "../../app/versions.ts";
 import { errorText } from "../../base/error_text.ts";
 import { printableLine } from "../../base/printable.ts";
@@ -41,16 +42,20 @@ async function callSwitch(
   ui: Platform["ui"],
 ): Promise<boolean> {
   const others: string[] = [];
+  const changes: string[] = [];
   let rest = "";
   const isOk = await callWith((text) => {
     const lines = (rest + text).split("\n");
     rest = lines.pop()!;
     for (const line of lines) {
-      if (serviceInNotice(line) === undefined) others.push(line);
+      if (line.startsWith(CHANGED_NOTE)) changes.push(line);
+      else if (serviceInNotice(line) === undefined) others.push(line);
       else ui.out(`${line}\n`);
     }
   });
-  ui.out(`${others.join(isOk ? ". " : "\n")}${rest}\n`);
+  // A long result is truncated, and a failure is explained by the last line. The changes must displace neither.
+  const text = isOk ? [...others, ...changes].join(". ") : [...changes, ...others].join("\n");
+  ui.out(`${text}${rest}\n`);
   return isOk;
 }
 

@@ -337,7 +337,7 @@ testHost("a note lists the lines of .env that seem to expect variable expansion"
   const notesOn = async (env, edit) =>
     (await host.deploy(await host.pack("v1", { env, procfile: "web: x\nworker: x", edit }))).slice(
       "installed v1".length,
-    ).replace(/^\. Dropped from \.env: [\w, ]+/, "");
+    ).replace(/^\. Dropped from \.env: [\w, ]+/, "").replace(/^Changed in \.env: [\w, ]+\n/m, "");
   equal(await notesOn("A='$B'\nB=pa$$word\nC=\"$HOME\" # $A\n#D=$A"), "\n");
   equal(
     await notesOn('SITE="a\nb"\nSENDER="${SITE}"\nPATH=bin:$PATH\nDB=$DATA_DIR/db'),
@@ -379,7 +379,7 @@ testHost("a deployment names the variables that it drops, but not their values",
   await host.deploy(v1);
   equal(
     await host.deploy(await host.pack("v2", { env: "C=4\nD=5" })),
-    "installed v2. Dropped from .env: A, B\n",
+    "installed v2. Dropped from .env: A, B\nChanged in .env: C, D\n",
   );
   match(await host.deploy(v1, "rollback"), /^installed v1\. Dropped from \.env: D\. PORT /);
   equal(await host.sh("head -n 2 current/env"), "A=s3cret\nPORT=1");
@@ -391,4 +391,15 @@ testHost("a deployment names the variables that it drops, but not their values",
     /^This version drops these variables from \.env: A, B, C, D, E, F, G$/m,
   );
   equal(await host.deploy(v4), "installed v4. Dropped from .env: A, B, C, D, E and 2 more\n");
+});
+
+testHost("a deployment names the variables that it changes or adds, but not their values", async (host) => {
+  const deploy = async (label, env) => await host.deploy(await host.pack(label, { env }));
+  equal(await deploy("v1", "A=1\nPASSWORD=new"), "installed v1\n");
+  equal(await deploy("v2", "# reordered\nPASSWORD='new'\nA=1"), "installed v2\n");
+  equal(await deploy("v3", "A=1\nPASSWORD=old"), "installed v3\nChanged in .env: PASSWORD\n");
+  equal(
+    await deploy("v4", "A=1\nB=\nC=\nD=\nE=\nF=\nPASSWORD=new"),
+    "installed v4\nChanged in .env: PASSWORD, B, C, D, E and 1 more\n",
+  );
 });
