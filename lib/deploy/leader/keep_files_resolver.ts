@@ -114,7 +114,7 @@ export class KeepFilesResolver {
       expected: this.#keepFrom
         ? runningBase(history, { version: settings.version, files: this.#keepFrom })
         : undefined,
-      refusalOf: keptFilesRule(this.#leader, settings, history, earlier),
+      refusalOf: keptFilesRule(this.#leader, settings, history, earlier, this.#keepFrom !== ""),
     };
   }
 

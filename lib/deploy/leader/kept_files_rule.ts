@@ -2,28 +2,33 @@
  * Enforces the rule that `-keep-files` never changes a file that the command does not name. On every host that the
  * command reaches, a kept file must equal the one that the host runs, or the one that it was last sent.
  */
-import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base } from "../file_sets/command_upload.ts";
 import type { KnownRelease } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { identityOf } from "../model/version_identity.ts";
-import { type DeploymentHistory, quoted } from "../rollback/history.ts";
+import type { DeploymentHistory } from "../rollback/history.ts";
 import { type HostSet, HostSets } from "./host_sets.ts";
+import { refusalText } from "./kept_files_refusal.ts";
 import type { LeaderContext } from "./leader_context.ts";
-import { fileFlags, filesText, type OwnSet } from "./payload_files.ts";
+import type { OwnSet } from "./payload_files.ts";
 import { SetComparison } from "./set_comparison.ts";
 
 /** Returns why the files of this base must not be kept, or undefined if they may. */
 export type KeptFilesRule = (base: Base | OwnSet) => Promise<string | undefined>;
 
-/** @param releases the releases that precede the command, oldest first. */
+/**
+ * @param releases the releases that precede the command, oldest first.
+ * @param isAppCommand true for `serf app env` and `serf app restart`, which lack most flags of `serf rollout`.
+ */
 export function keptFilesRule(
   leader: LeaderContext,
-  { name, namedFiles, retain }: Settings,
+  settings: Settings,
   history: DeploymentHistory,
   releases: readonly KnownRelease[],
+  isAppCommand: boolean,
 ): KeptFilesRule {
+  const { name, namedFiles, retain } = settings;
   const hostSets = new HostSets(history, releases);
   const comparison = new SetComparison(releases, (set) => leader.files.listOf(name, set));
   const live = history.hosts.values().filter(({ takesFiles }) => takesFiles).map(({ member }) => member);
@@ -55,13 +60,7 @@ export function keptFilesRule(
     const files = [...new Set([...changes.values()].flat())].sort();
     if (files.length === 0) return undefined;
     const affected = members.filter((member) => changes.get(member)!.length > 0);
-    const hosts = listNames(affected.map((each) => history.hosts.has(each) ? each : `${each} (unreachable)`));
-    return base.files === ""
-      ? `No live target has a good version with the ${filesText(files)}, which ${hosts} would lose. ` +
-        `Add ${fileFlags(files)}, or omit -keep-files`
-      : `Keeping the files of ${quoted(base)} could change the ${filesText(files)} on ${hosts}. ` +
-        `Add ${fileFlags(files)}, or select only hosts that have the same files${
-          retain ? " and omit -retain" : ""
-        }`;
+    const sets = affected.flatMap((member) => hostSets.of(member, base.holder));
+    return refusalText({ base, files, affected, sets }, settings, history, isAppCommand);
   };
 }

@@ -267,3 +267,44 @@ Deno.test("A rollout without -file refuses other files that were rolled back, an
   ok(isRefused(act), story);
   match(act.output.at(-1), /because they were rolled back\. Send them again with -file$/);
 });
+
+const ROTATION = "v1 R K env=e2";
+const NEXT = "v3 R K app=3";
+const [ROLLBACK, PRUNE] = ["rollback deploy", "force-leave -prune b"];
+
+/** The situation, its sequence, the refused command, and all that the refusal suggests besides other flags. */
+const ADVICE = [
+  ["a rotation failed on the first host", `${ROTATION} fail=a`, NEXT, [ROTATION, ROLLBACK]],
+  ["a rotation did not build on the last host", `nobuild b; ${ROTATION}; fix b`, NEXT, [ROTATION, ROLLBACK]],
+  ["a host joined after a failed rotation", `${ROTATION} fail=a; join c`, NEXT, [ROTATION, ROLLBACK]],
+  ["a live and a down host block it", `join c; ${ROTATION} fail=b; down a`, NEXT, [ROTATION, ROLLBACK]],
+  ["a rotation was stopped", `${ROTATION} stop=1`, NEXT, [ROTATION]],
+  ["a canary failed and was shut down", "v2 K app=2 @b fail=b; down b", ROTATION, [ROLLBACK, PRUNE]],
+  ["a canary died", "v2 K app=2 @b die=b", ROTATION, [ROLLBACK, PRUNE]],
+  ["a working canary is down", "v2 K app=2 @b; down b", ROTATION, [PRUNE]],
+  ["a canary has its own secret", "v1 K env=stage @b", NEXT, []],
+  ["a failed release only kept a canary's secret", "v1 K env=stage @b; v2 K app=2 @b fail=b", NEXT, []],
+  ["a rollback would undo a later release", "v1 K env=e2 @b fail=b; v2 K app=2 @a", NEXT, []],
+  ["it selects hosts", "join c; v1 K env=e2 @a fail=a", "v3 K app=3 @a,b", [
+    "rollback -node=a -node=b deploy",
+  ]],
+];
+
+for (const [situation, sequence, refused, expected] of ADVICE) {
+  Deno.test(`a refusal of -keep-files suggests only what unblocks it when ${situation}`, async () => {
+    const refuse = () => play(`${RETAINED}; ${sequence}; ${refused}`);
+    const text = (await refuse()).act.output.at(-1);
+    const commands = Array.from(text.matchAll(/`serf (.*?)`/g), ([, command]) => command);
+    match(text, /\. Add -file=\w+, or select only hosts/);
+    deepEqual([...text.includes("roll it out again") ? [ROTATION] : [], ...commands], expected, text);
+    equal(text.includes("the old files, including secrets"), text.includes("serf rollback"));
+    for (const advice of expected) {
+      const { player } = await refuse();
+      if (advice === ROTATION) await player.play(parseSequence(advice)[0]);
+      else await player.world.run(player.world.hosts[0], advice);
+      await player.rest(5_000);
+      const act = await player.play(parseSequence(refused)[0]);
+      match(act.output.join("\n"), /^Done: /m, `${advice}\n${actText(act)}`);
+    }
+  });
+}

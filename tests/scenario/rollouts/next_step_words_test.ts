@@ -51,11 +51,12 @@ const MESSAGES = [{
   hidden: [`${JOB}; rb fail=a; rb @a; rb @b`],
 }, {
   pattern:
-    /files of 'v2@\w+' could change the file env on b \(unreachable\)\. Add -file=env, or .* omit -retain$/,
+    /files of 'v2@\w+' could change the file env on b \(unreachable\)\. Add -file=env, or .* omit -retain\. If b is gone for good, [^.]*$/,
   shown: ["v2 K env=stage @a; down b; v3 R K app=3 @a", "v2 K env=stage @a; down b; v3 R K"],
   hidden: ["v2 K env=stage @a; down b; v3 K app=3 @a"],
 }, {
-  pattern: /could change the file env on b \(unreachable\)\. .* select only hosts that have the same files$/,
+  pattern:
+    /could change the file env on b \(unreachable\)\. .* select only hosts that have the same files\. If b is gone for good, [^.]*$/,
   shown: ["v2 K env=stage @a; down b; v3 K app=3"],
   hidden: [],
 }, {
