@@ -5,6 +5,7 @@ import { NO_BYTES } from "../../base/bytes.ts";
 import { SIGNATURE_FILE } from "../../base/signature_name.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
+import type { Outcome } from "../../deploy/model/outcome.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
@@ -56,8 +57,19 @@ export function rollOutChanges(
     if (!run.isRetained) ui.err(notRetainedText(name, run));
     const request = { ...base, autoRollback: true, retain: run.isRetained };
     await upload(client, request, bytes);
-    return await leadUploadedRollout({ ...context, reword: withRestartHints }, client, request);
+    return await leadUploadedRollout({ ...context, reword: withRestartHints, closingNote }, client, request);
   });
+}
+
+/** After a failed rollback there is no note, so that the advice on finishing it remains the last line. */
+function closingNote({ hasFailure, notStarted }: Outcome, back: Outcome | undefined): string | undefined {
+  if (!hasFailure && notStarted.length === 0) {
+    return "Note: other copies of .env are now outdated, and sending one would undo this change. " +
+      "In your next rollout, use -keep-files instead of -file=.env";
+  }
+  if (back === undefined || back.exitCode === 1) return undefined;
+  const where = back.exitCode === 0 ? "" : " on the reachable hosts";
+  return `The change failed and was undone${where}. Fix the error above, and try again`;
 }
 
 /** A first deployment that failed for lack of a variable is not retained, even though it was sent with `-retain`. */

@@ -3,6 +3,7 @@ import { errorText } from "../../base/error_text.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { DEFAULT_LIMITS } from "../../deploy/model/limits.ts";
 import { flagOf } from "../../deploy/model/options.ts";
+import type { Outcome } from "../../deploy/model/outcome.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, RolloutProgress } from "../../deploy/model/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { RpcError } from "../../rpc/rpc_error.ts";
@@ -30,6 +31,8 @@ export interface Followed {
 export interface RolloutContext extends CommandContext {
   /** Lets a command with fewer flags than `serf rollout` adapt the leader's hints. */
   readonly reword?: (progress: RolloutProgress) => RolloutProgress;
+  /** Returns the command's last line, if it has its own. @param back the outcome of the automatic rollback. */
+  readonly closingNote?: (outcome: Outcome, back: Outcome | undefined) => string | undefined;
 }
 
 export class RolloutFollower {

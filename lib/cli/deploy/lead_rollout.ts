@@ -128,7 +128,8 @@ async function run(
   try {
     const first = await follower.follow(plan);
     const id = first.end?.rollbackId;
-    const { exitCode } = await report(context, request, first, follower);
+    const outcome = await report(context, request, first, follower);
+    const { exitCode } = outcome;
     const back = id === undefined ? undefined : await follower.follow({ ...first.plan, id });
     // The rollback has its own plan, which may explain why its version is not retained.
     for (const text of back?.plan.warnings ?? []) {
@@ -141,6 +142,8 @@ async function run(
     if (backOutcome?.exitCode !== 1 || hasOnlyBadValue) {
       await warnOfOtherValue(context, request, back?.plan ?? plan, exitCode, follower);
     }
+    const note = context.closingNote?.(outcome, backOutcome);
+    if (note !== undefined) ui.err(`${note}\n`);
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);
     }

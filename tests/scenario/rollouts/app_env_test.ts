@@ -46,6 +46,7 @@ for (const retain of [["-retain"], []]) {
     deepEqual(hosts.map(envOf), Array(2).fill("A=.env\nB='s3cret'\n"));
     equal(output.includes("Retained"), retain.length > 0);
     equal(output.includes("is not retained"), retain.length === 0);
+    match(output, /\nNote: other copies of \.env are now outdated, .* -keep-files .*\n$/);
     ok(!(output + world.timeline(true)).includes("s3cret"));
   });
 }
@@ -67,7 +68,9 @@ Deno.test("app env ignores the host's copy if the version was sent without .env"
 
 Deno.test("app env restarts nothing in a dry run, or if no variable changes", async () => {
   const { world, change } = await start("-file=.env");
-  match(await change(0, { A: undefined }, { args: ["-dry-run"] }), /^Would change A in deploy v1/);
+  const plan = await change(0, { A: undefined }, { args: ["-dry-run"] });
+  match(plan, /^Would change A in deploy v1/);
+  ok(!plan.includes("outdated"));
   equal(await change(0, { A: ".env", B: undefined }), "A already has that value\nB is not set\n");
   equal(world.runs.length, 2);
 });
@@ -75,9 +78,39 @@ Deno.test("app env restarts nothing in a dry run, or if no variable changes", as
 Deno.test("app env rolls back a change that fails", async () => {
   const { hosts, change } = await start("-file=.env", "-retain");
   hosts[0].beforeRun = () => hosts[0].handlerFault = hosts[0].handlerFault ? undefined : "fails";
-  await change(1, { A: "typo" });
+  match(await change(1, { A: "typo" }), /\nDone: .*Retained\nThe change failed and was undone\. .*\n$/);
   deepEqual(hosts.map((host) => [host.runs.length, envOf(host)]), Array(2).fill([3, "A=.env\n"]));
 });
+
+Deno.test("app env does not claim to have undone a change if the rollback fails", async () => {
+  const { hosts, change } = await start("-file=.env", "-retain");
+  hosts[0].handlerFault = "fails";
+  const output = await change(1, { A: "typo" });
+  match(output, /To finish the rollback, run: serf rollback .*\n$/);
+  ok(!/undone|outdated/.test(output), output);
+});
+
+Deno.test("app env adds its last line even if a host is down", async () => {
+  const { world, hosts, change } = await start("-file=.env", "-retain");
+  hosts[1].killAgent();
+  await world.pass(30_000);
+  match(await change(2, { A: "1" }), /are now outdated.*\n$/);
+  hosts[0].beforeRun = () => hosts[0].handlerFault = hosts[0].handlerFault ? undefined : "fails";
+  match(await change(1, { A: "typo" }), /was undone on the reachable hosts\. .*\n$/);
+});
+
+for (const remedy of ["rollout", "rollback deploy", "force-leave -prune w2"]) {
+  Deno.test(`app env suggests 'serf ${remedy}' after a failed canary was shut down, and then works`, async () => {
+    const { world, fleet, hosts, change } = await start("-file=.env", "-retain");
+    await fleet.failOn(hosts[1], "v2", "-keep-files", fleet.file("v2"), "-node=w2");
+    await fleet.leave(hosts[1]);
+    const output = await change(1, { B: "2" });
+    ok(output.includes(`serf ${remedy}`) && !/ -(file|node|retain)/.test(output), output);
+    if (remedy === "rollout") await fleet.rollOut("v1", "-keep-files", fleet.file("v1"), "-file=.env=other");
+    else await fleet.finish(world.type(fleet.lb, remedy));
+    await change(0, { B: "2" });
+  });
+}
 
 Deno.test("app env refuses an altered copy of .env, different versions, and signed versions", async () => {
   const { world, fleet, hosts, change } = await start("-file=.env");
