@@ -16,6 +16,8 @@ const OWN_WORLD =
   /^(?:(RootDirectory|RootImage|Bind\w*Paths|NetworkNamespacePath|(?:Pass|Unset)Environment)=.|(DynamicUser)=yes|(AmbientCapabilities)=.*cap_dac)/m;
 /** The variables that systemd sets only when it starts the process. */
 const SET_AT_START = /^(?:HOME|USER|LOGNAME|SHELL|INVOCATION_ID|[A-Z]+_DIRECTORY)$/;
+/** What systemd 244 and 245 show in place of an assignment that contains a space. */
+const UNPRINTABLE = "[unprintable]";
 /** Where systemd looks for a program without a directory. */
 const SEARCH_PATH = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
 
@@ -90,6 +92,11 @@ function regroup(joined: string, written: string): string[] {
 function expand(word: string, variables: ReadonlyMap<string, string>): string[] {
   const valueOf = (name: string) => {
     const value = variables.get(name);
+    if (value === undefined && variables.has(UNPRINTABLE)) {
+      throw new UnclearUnit(
+        `ExecStart uses $${name}, and systemctl does not show all of the unit's variables`,
+      );
+    }
     // `$OPTIONS` is often unset on purpose. For `${NAME}`, an `ExecStartPre` command may yet write the environment file.
     const isExpected = SET_AT_START.test(name) || word !== `$${name}`;
     if (value === undefined && isExpected) throw new UnclearUnit(`ExecStart uses $${name}`);

@@ -169,6 +169,7 @@ Deno.test("validate says so, and checks the given files, if it cannot tell what 
     [{ shown: `${shown} a b`, written: `ExecStart=${shown} a\\sb` }, "ambiguous"],
     [{ shown: `${shown} -snapshot=\${STATE_DIRECTORY}/s` }, "uses $STATE_DIRECTORY"],
     [{ shown: `${shown} -advertise=\${IP}:7946` }, "uses $IP"],
+    [{ shown: `${shown} $OPTIONS`, properties: "Environment=A=1 [unprintable]" }, "uses $OPTIONS, and"],
     [{ shown: `${shown} -config-file=/run/generated.json` }, "/run/generated.json does not exist"],
     [{ shown: `${shown} -keyring-file=/tmp/keys` }, "/tmp/keys does not exist"],
     [{ shown, properties: "AmbientCapabilities=cap_chown cap_dac_override" }, "sets AmbientCapabilities."],
@@ -191,4 +192,10 @@ Deno.test("a unit's variables can contain the characters that systemctl escapes"
   const inherited = String.raw`A=$'-tag "a=b c"\t-rejoin'
 B=$'-tag=c=it\'s'`;
   deepEqual(argumentsOf("$A ${B}", { inherited }), ["-tag", "a=b c", "-rejoin", "-tag=c=it's"]);
+});
+
+Deno.test("a variable that systemctl cannot print does not matter if ExecStart uses only known ones", () => {
+  const unit = { properties: "Environment=[unprintable] A=a", inherited: "B=b\n", environmentFiles: "C=\n" };
+  deepEqual(argumentsOf("-rejoin $A ${B} $C", unit), ["-rejoin", "a", "b"]);
+  deepEqual(argumentsOf("$UNSET", { properties: 'Environment="A=is [unprintable]"' }), []);
 });
