@@ -45,7 +45,10 @@ export async function runningEnv(app: string, host: Host): Promise<RunningEnv> {
 test -f $file && test -r $file && echo $file && head -c ${SCRIPT_BYTES_MAX} $file | base64`;
   const [file, ...lines] = (await inRunningVersion(app, `${script} || true`, host)).split("\n");
   if (file === "") {
-    throw new AppError(`${app} is not deployed on this host. Run the command on a host that has it`);
+    throw new AppError(
+      `${app} is not deployed on this host. Run the command on a host that has it, or send the variables ` +
+        `with the first version: serf rollout -retain -file=app.tar.gz -file=.env ${app} VERSION`,
+    );
   }
   const bytes = Buffer.from(lines.join(""), "base64");
   if (file === SENT_ENV) return { bytes, isAsSent: true };

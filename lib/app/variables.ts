@@ -67,6 +67,11 @@ export function editEnvFile(
   return { bytes, changed };
 }
 
+/** True if a line of `.env` can hold this value. */
+export function isWritable(value: string): boolean {
+  return attempt(() => written("NAME", value, "")) !== undefined;
+}
+
 /** Returns the first way to write a value, followed by its comment, that parses to the same value. */
 function written(name: string, value: string, advice: string, comment = ""): string {
   const escaped = value.replaceAll("\n", "\\n").replaceAll("\r", "\\r");

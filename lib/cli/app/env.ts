@@ -11,6 +11,7 @@ import { printableText } from "../../base/printable.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { readChanges } from "./env_changes.ts";
+import { noteIgnoredInput, subcommandError } from "./env_hints.ts";
 import { requireRootAndSystemd } from "./host_rights.ts";
 
 export async function env(
@@ -23,6 +24,8 @@ export async function env(
   if (name.includes("=")) {
     throw new CommandFailure("Put the application name first: serf app env NAME KEY=VALUE");
   }
+  const mistake = subcommandError(name, args);
+  if (mistake !== undefined) throw new CommandFailure(mistake);
   if (args.length === 0 && flags.get("unset") === undefined) {
     if (flags.get("dry-run") === undefined) return await print(context, name);
     throw new CommandFailure("-dry-run cannot be used without a change. Add KEY=VALUE or -unset=KEY");
@@ -33,7 +36,7 @@ export async function env(
     readFile(configPath(name, unit), platform) ?? []
   );
   const needsSignature = configs.some(({ text }) => signersIn(text));
-  const changes = await readChanges(context, args);
+  const changes = await readChanges(context, name, args);
   const { bytes: envFile } = await runningEnv(name, platform);
   // Loaded lazily, because every deployment step runs `serf app`.
   const { rollOutChanges } = await import("./env_rollout.ts");
@@ -56,6 +59,7 @@ async function print({ platform }: CommandContext<Platform>, name: string): Prom
     }
     if (ui.isTerminal) ui.out(printableText(new TextDecoder().decode(bytes).replaceAll("\r\n", "\n")));
     else await writeAll(bytes);
+    noteIgnoredInput(ui, app);
     return 0;
   } catch (error) {
     ui.err(`${errorText(error)}\n`);
