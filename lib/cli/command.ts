@@ -4,6 +4,7 @@ import { printableText } from "../base/printable.ts";
 import type { ClientPlatform } from "../platform/platform.ts";
 import { AdviceWatch } from "./advice_watch.ts";
 import { argumentWarnings, lostProtection } from "./argument_check.ts";
+import { flagErrorLine, strayFlagLine } from "./flag_error_line.ts";
 import { FlagError, ParsedFlags, parseFlags } from "./flags.ts";
 import { type CommandSpec, renderHelp } from "./help.ts";
 
@@ -57,8 +58,9 @@ export function defineCommand<P extends ClientPlatform = ClientPlatform>(
     async run(args, host) {
       let platform = host;
       let advice: AdviceWatch | undefined;
+      let flags: ParsedFlags | undefined;
       try {
-        const flags = parseFlags(spec.flags, args, spec.payloads);
+        flags = parseFlags(spec.flags, args, spec.payloads);
         advice = namesCluster ? undefined : AdviceWatch.of(flags.text("cluster"), host.ui);
         if (advice !== undefined) platform = { ...host, ui: advice.ui };
         const fault = lostProtection(spec, flags);
@@ -66,7 +68,12 @@ export function defineCommand<P extends ClientPlatform = ClientPlatform>(
         for (const warning of argumentWarnings(spec, flags)) platform.ui.err(`Warning: ${warning}\n`);
         return await body({ platform, flags });
       } catch (error) {
-        if (error instanceof FlagError) {
+        const line = error instanceof FlagError
+          ? flagErrorLine(spec, error)
+          : error instanceof UsageFailure && strayFlagLine(spec, flags!);
+        if (line) {
+          platform.ui.err(`${line}\n`);
+        } else if (error instanceof FlagError) {
           say(platform, renderHelp(spec));
           // Print the error last, because a long help text could scroll it off the screen.
           if (error.message !== "") platform.ui.err(error.message + "\n");

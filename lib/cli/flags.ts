@@ -33,6 +33,8 @@ export interface FlagSpec {
   readonly isSecret?: true;
   /** True if the value can contain a shell command, which can have flags of its own. */
   readonly canHaveFlags?: true;
+  /** True if a duration can also have the unit `d`, which Go lacks. A day is 24 hours. */
+  readonly acceptsDays?: true;
   /**
    * The name of the list to which the flag adds its value. The default is the flag's name. Several flags can share a
    * list.
@@ -57,6 +59,11 @@ export function flag(
  */
 export class FlagError extends Error {
   override readonly name = "FlagError";
+
+  /** @param advice shown only by the commands that HashiCorp's Serf lacks, because the others keep its messages. */
+  constructor(message: string, readonly advice = "") {
+    super(message);
+  }
 }
 
 type FlagValue = boolean | number | bigint | string | string[];
@@ -221,7 +228,7 @@ function splitFlag(arg: string): [name: string, inline: string | undefined] {
 }
 
 /** Returns the error for an unknown flag. For `-h=x`, the message is empty, so that only the help is printed. */
-function unknownFlag(name: string, specs: readonly FlagSpec[]): FlagError {
+export function unknownFlag(name: string, specs: readonly FlagSpec[]): FlagError {
   if (name === "h" || name === "help") return new FlagError("");
   // The value ends up in the name if the space is quoted, as in `"-encrypt KEY"`, or is a special space pasted from a
   // web page.
@@ -248,8 +255,8 @@ function setBool(values: Map<string, FlagValue>, spec: FlagSpec, inline: string 
 }
 
 function setValue(values: Map<string, FlagValue>, spec: FlagSpec, text: string): void {
-  const refuse = (why: string) =>
-    new FlagError(`invalid value ${goQuote(hideKeys(text))} for flag -${spec.name}: ${why}`);
+  const refuse = (why: string, advice?: string) =>
+    new FlagError(`invalid value ${goQuote(hideKeys(text))} for flag -${spec.name}: ${why}`, advice);
   switch (spec.kind) {
     case "int": {
       const value = parseGoInt(text);
@@ -259,9 +266,10 @@ function setValue(values: Map<string, FlagValue>, spec: FlagSpec, text: string):
     }
     case "duration":
       try {
-        values.set(spec.name, parseGoDurationNs(text));
+        values.set(spec.name, parseGoDurationNs(spec.acceptsDays ? daysToHours(text) : text));
       } catch (error) {
-        throw error instanceof OptionError ? refuse(PARSE_ERROR) : error;
+        if (!(error instanceof OptionError)) throw error;
+        throw refuse(PARSE_ERROR, `Use a duration such as 30s, 5m or ${spec.acceptsDays ? "2d" : "1h"}`);
       }
       break;
     case "list": {
@@ -272,4 +280,8 @@ function setValue(values: Map<string, FlagValue>, spec: FlagSpec, text: string):
     default:
       values.set(spec.name, text);
   }
+}
+
+function daysToHours(duration: string): string {
+  return duration.replace(/([\d.]+)d/g, (_, days) => `${24 * Number(days)}h`);
 }

@@ -14,6 +14,9 @@ testHost(
   manual,
   awkwardValues,
   mistakes,
+  ignoredInput,
+  outdatedCopy,
+  brokenBuild,
   alteredCopy,
 );
 
@@ -21,6 +24,10 @@ async function olderAgent(host: BootedDebian, shared: string): Promise<void> {
   await packReleased("1.9.1", `${shared}/released.deb`);
   await host.run(`set -e; dpkg -i /shared/released.deb; serf init -access=group; systemctl restart serf
     serf app add shop web=8080/; printf '# kept\\nOLD_TOKEN=1\\n' >/root/.env; dpkg -x /shared/ours.deb /root/new`);
+  match(
+    await failure(host, `/root/new/usr/bin/${ENV} A=1`),
+    /^shop is not deployed .* first version: serf rollout .* -file=\.env shop VERSION\n$/,
+  );
   await deploy(host, "v1", WEB, "-file=.env");
   match(await failure(host, `/root/new/usr/bin/${ENV} A=1`), /^This agent is older than 1\.10\.0/);
   await host.run(INSTALL);
@@ -39,6 +46,8 @@ async function awkwardValues(host: BootedDebian): Promise<void> {
   const [argument, lines] = [` it's "$(id)" -dry-run #\\n\u00e9=`, "-----BEGIN\r\n\tkey\r\n"];
   await host.run(`printf %s ${quoted(lines)} | ${ENV} A=${quoted(argument)} B=-`);
   equal(await host.run("serf app run shop printenv A B"), `${argument}\n${lines}\n`);
+  await host.run(`printf 'pass\\n\\n' | ${ENV} A=- && printf '{\\r\\n"a": 1}\\r\\n' | ${ENV} B=-`);
+  equal(await host.run("serf app run shop printenv A B"), 'pass\n{\n"a": 1}\n\n');
 }
 
 async function mistakes(host: BootedDebian): Promise<void> {
@@ -48,6 +57,12 @@ async function mistakes(host: BootedDebian): Promise<void> {
     [`${ENV} A= s3cret`, /^Invalid argument 2 /],
     [`${ENV} -unset=A=s3cret`, /^Invalid -unset/],
     [`${ENV} A=s3cret -unset A`, /named twice/],
+    [`${ENV} s3cret`, /To print the variables/],
+    [`${ENV} unset s3cret`, /-unset=KEY/],
+    [`${ENV} s3cret.env`, /-file=\.env=FILE/],
+    [`${ENV} -unset B s3cret`, /repeat the flag/],
+    ["serf app env set shop A=s3cret", /serf app env NAME KEY=VALUE/],
+    ["serf app config:set shop A=s3cret", /serf app env NAME KEY=VALUE/],
     [`${ENV} PORT=1`, /^PORT cannot be set/],
     [`${ENV} A=- B=-`, /only once/],
     [`echo | ${ENV} A=-`, /^Standard input is empty/],
@@ -62,6 +77,39 @@ async function mistakes(host: BootedDebian): Promise<void> {
   }
   match(await host.run(`${ENV} A=1 -dry-run`), /^Would change A in shop v1/);
   equal(await host.run(ENV), before);
+}
+
+async function ignoredInput(host: BootedDebian): Promise<void> {
+  const notesOf = (command: string) => host.run(`cd /root; ${command} 2>&1 >/dev/null`);
+  await host.run("cd /root; echo PASSWORD=s3cret-old >prod.env; touch empty");
+  equal(await host.run(`${ENV} </root/prod.env 2>/dev/null`), await host.run(ENV));
+  for (
+    const command of [`${ENV} <empty`, `${ENV} </dev/null`, `echo | ${ENV}`, `${ENV} -dry-run A=- <prod.env`]
+  ) {
+    ok(!(await notesOf(command)).includes("ignored"), command);
+  }
+  match(await notesOf(`${ENV} -dry-run A=1 <prod.env`), /standard input is ignored/);
+  const [, advised] = /^Note: .* standard input is ignored\. .*run: (.*)\n$/.exec(
+    await notesOf(`${ENV} <prod.env`),
+  );
+  await host.run(advised.replace("FILE", "/root/prod.env").replace("VERSION", "v1"));
+  equal(await host.run(ENV), "PASSWORD=s3cret-old\n");
+}
+
+async function outdatedCopy(host: BootedDebian): Promise<void> {
+  const notes = await host.run(`${ENV} PASSWORD=s3cret-new 2>&1 >/dev/null`);
+  match(notes, /other copies of \.env are now outdated.* -keep-files .*\n$/);
+  match(await deploy(host, "v2", WEB, "-keep-files"), /installed v2$/m);
+  await host.run("systemctl disable shop-web");
+  const output = await deploy(host, "v3", WEB, "-file=.env=prod.env");
+  match(output, /installed v3\. web is disabled, .*\. Changed in \.env: PASSWORD$/m);
+  ok(!(notes + output + await host.run("journalctl; serf history")).includes("s3cret"));
+}
+
+async function brokenBuild(host: BootedDebian): Promise<void> {
+  await deploy(host, "v4", `${WEB}build: test -z "$BREAK"\n`, "-keep-files");
+  match(await failure(host, `${ENV} BREAK=1 2>&1`), /\nDone: .*\nThe change failed and was undone\. .*\n$/);
+  equal(await host.run(ENV), "PASSWORD=s3cret-old\n");
 }
 
 async function alteredCopy(host: BootedDebian): Promise<void> {

@@ -30,8 +30,9 @@ export async function logs(
     throw new CommandFailure("-since must be positive, as in -since=10m");
   }
   const n = flags.int("n");
-  if (n !== undefined && (n < 1 || n > LINES_MAX)) {
-    throw new CommandFailure(`-n must be from 1 to ${LINES_MAX}`);
+  if (n === 0 && !isFollowing) throw new CommandFailure("-n=0 shows only new lines, so it requires -follow");
+  if (n !== undefined && (n < 0 || n > LINES_MAX)) {
+    throw new CommandFailure(`-n must be from ${isFollowing ? 0 : 1} to ${LINES_MAX}`);
   }
   const count = n ?? (sinceNs === undefined ? DEFAULT_LINES : Infinity);
   const nodes = flags.list("node") ?? [];
@@ -40,8 +41,11 @@ export async function logs(
     throw new CommandFailure("-exclude cannot be empty, because that would hide every line");
   }
   const nowUs = Math.round(clock.wallMs() * 1_000);
-  const sinceUs = sinceNs === undefined ? undefined : nowUs - Number(sinceNs / 1_000n);
-  const search = { exclude, count: Math.min(count, HISTORY_LINES_MAX) };
+  const sinceUs = sinceNs === undefined || count === 0 ? undefined : nowUs - Number(sinceNs / 1_000n);
+  // Following continues from each host's last line, so fetch that line even if it won't be shown.
+  const search = count === 0
+    ? { exclude: [], count: 1 }
+    : { exclude, count: Math.min(count, HISTORY_LINES_MAX) };
   const request: Request = isFollowing || sinceUs !== undefined
     ? pageRequest(process, search, { sinceUs: sinceUs ?? 0 })
     : exclude.length === 0
@@ -53,7 +57,7 @@ export async function logs(
       answers.byMember,
       ([name, { processes }]) => sourceWidth(name, processes, process),
     );
-    ui.out(mergedText(answers.byMember, count, isFollowing ? Math.max(0, ...widths) : 0));
+    if (count > 0) ui.out(mergedText(answers.byMember, count, isFollowing ? Math.max(0, ...widths) : 0));
     for (const warning of answers.warnings) ui.err(`${printableLine(warning)}\n`);
     const processes = new Set([...answers.byMember.values()].flatMap(({ processes }) => processes));
     if (processes.size === 0) throw new CommandFailure(`No host with the application ${app} responded`);

@@ -5,6 +5,7 @@ import { nearestWord } from "../../base/spelling.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { add, remove } from "../app/add_and_remove.ts";
 import { env } from "../app/env.ts";
+import { ENV_FORMS } from "../app/env_hints.ts";
 import { DEFAULT_LINES, logs } from "../app/logs.ts";
 import { hintOnArguments } from "../app/restart_hints.ts";
 import { run } from "../app/run.ts";
@@ -95,7 +96,12 @@ const OWN_FLAGS = [
     "With 'add', the 'Host' header that HTTP health checks send. The value is remembered until you pass a " +
       "new one. Pass an empty value to clear it.",
   ),
-  flag("n", "int", `=${DEFAULT_LINES}`, "With 'logs', the number of lines to show."),
+  flag(
+    "n",
+    "int",
+    `=${DEFAULT_LINES}`,
+    "With 'logs', the number of lines to show. With -follow, 0 shows only new lines.",
+  ),
   flag("node", "list", "=NAME", "With 'logs' and 'restart', select only this member. May be repeated."),
   flag(
     "signers",
@@ -104,12 +110,15 @@ const OWN_FLAGS = [
     "With 'add', accept only versions signed by a key in this allowed-signers file. The value is remembered. " +
       "Pass 'none' to stop requiring signatures.",
   ),
-  flag(
-    "since",
-    "duration",
-    "=DURATION",
-    "With 'logs', show the lines from this period, such as the last 10m or 24h.",
-  ),
+  {
+    ...flag(
+      "since",
+      "duration",
+      "=DURATION",
+      "With 'logs', show the lines from this period, such as the last 10m, 24h or 2d.",
+    ),
+    acceptsDays: true as const,
+  },
   flag(
     "tag",
     "list",
@@ -188,7 +197,8 @@ function unknownAction(word: string): CommandFailure {
   const nearest = nearestWord(word, PUBLIC_ACTIONS);
   const meant = Object.keys(SYNONYMS).find((command) => SYNONYMS[command]!.includes(word)) ??
     (nearest && `app ${nearest}`);
-  const hint = ALTERNATIVES.get(word) ??
+  const alternative = /^(?:config|env):/.test(word) ? ENV_FORMS : ALTERNATIVES.get(word);
+  const hint = alternative ??
     (meant ? `Did you mean 'serf ${meant}'?` : `Use one of: ${PUBLIC_ACTIONS.join(", ")}`);
   return new CommandFailure(printable`Unknown subcommand '${hideKeys(word)}'. ${hint}`);
 }

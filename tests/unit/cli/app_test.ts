@@ -67,6 +67,12 @@ Deno.test("an unknown subcommand, flag or argument gets one line with a hint", a
     ["stop shop", /'sudo systemctl stop NAME-PROCESS'.*'serf app remove'/],
     ["logs shop --folow", /^Unknown flag --folow .* Did you mean -follow\?/],
     ["logs shop -since=-1m", /^-since must be positive/],
+    ["logs shop -since=-1d", /^-since must be positive/],
+    ["logs shop -n 0", /requires -follow/],
+    ["logs shop -f -n -1", /^-n must be from 0 to/],
+    ["config:set shop A=1", /^Unknown subcommand 'config:set'\. Use 'serf app env NAME KEY=VALUE'/],
+    ["env set shop A=1", /^'serf app env' has no subcommands\. Use 'serf app env NAME KEY=VALUE'/],
+    ["env shop unset B", /^'serf app env' has no subcommands\. .*'serf app env NAME -unset=KEY'/],
     ["restart shop -nod=secret", /^Unknown flag -nod for 'serf app restart'\. Did you mean -node\?/],
     ["restart shop worker", /^Too many arguments .* on its host: sudo systemctl restart shop-worker$/m],
     ["restart shop web worker", /: sudo systemctl restart shop-web shop-worker$/m],
@@ -196,6 +202,17 @@ Deno.test("serf app logs -exclude also filters the answers of hosts that ignore 
     search: { exclude: ["/health", "ping"], count: 2 },
   });
   match((await run(answering(), "logs", "-exclude=", "shop")).out, /^-exclude cannot be empty/);
+});
+
+Deno.test("serf app logs -since accepts days", async () => {
+  const requestFor = async (since: string) => {
+    const agent = answering(response("web1", []));
+    equal((await run(agent, "logs", `-since=${since}`, "shop")).code, 0);
+    return agent.bodyOf("query").Payload;
+  };
+  for (const [days, hours] of [["2d", "48h"], ["1.5d", "36h"], ["1d12h30m", "36.5h"]]) {
+    deepEqual(await requestFor(days), await requestFor(hours));
+  }
 });
 
 Deno.test("a restore is refused if the agent is too old to keep the history", () => {

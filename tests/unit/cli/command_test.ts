@@ -5,12 +5,12 @@ import { flag } from "../../../lib/cli/flags.ts";
 import { FakePlatform } from "./fake_platform.ts";
 
 const SPEC = {
-  name: "x",
+  name: "agent",
   args: "[options]",
   about: ["Does x."],
   flags: [flag("on", "bool", "", "On.")],
 };
-const HELP = "Usage: serf x [options]\n\n  Does x.\n\nOptions:\n\n  -on                       On.";
+const HELP = "Usage: serf agent [options]\n\n  Does x.\n\nOptions:\n\n  -on                       On.";
 
 /** Runs a command that ends by throwing `error`. */
 async function outcome(
