@@ -10,7 +10,10 @@
  */
 export type Alarm = (callback: () => void, delayMs: number) => () => void;
 
-/** For members. A call without delay comes at the end of this turn of the event loop: `setTimeout` takes a millisecond. */
+/**
+ * For cluster members. A zero-delay callback runs at the end of the current event loop iteration, because `setTimeout`
+ * would wait a millisecond.
+ */
 export const timeoutAlarm: Alarm = (callback, delayMs) => {
   if (delayMs === 0) {
     const immediate = setImmediate(callback);

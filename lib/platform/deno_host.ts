@@ -65,7 +65,7 @@ export function hasInterface(name: string): boolean {
   if (interfaceAddresses().some(({ interfaceName, label }) => interfaceName === name || label === name)) {
     return true;
   }
-  // Only Linux has /sys/class/net. If it cannot be read, an interface without addresses counts as missing.
+  // Only Linux has /sys/class/net. If it cannot be read, an interface without addresses is treated as missing.
   const entries = attempt(() => [...Deno.readDirSync("/sys/class/net")]) ?? [];
   return entries.some((entry) => entry.name === name);
 }
@@ -109,10 +109,10 @@ async function serviceRecords(name: string): Promise<Deno.SrvRecord[]> {
   try {
     return await Deno.resolveDns(name, "SRV");
   } catch (error) {
-    // Deno refuses the whole file because of one option that it does not know, such as `no-aaaa`.
+    // Deno rejects the whole file if it contains a single unknown option, such as `no-aaaa`.
     if (!errorText(error).includes("parsing resolv.conf")) throw error;
     let fault = error;
-    // Ask one DNS server after the other, until one answers.
+    // Try each DNS server in turn until one answers.
     for (const ipAddr of nameServers(await Deno.readTextFile("/etc/resolv.conf"))) {
       try {
         return await Deno.resolveDns(name, "SRV", { nameServer: { ipAddr } });
@@ -128,7 +128,7 @@ async function serviceRecords(name: string): Promise<Deno.SrvRecord[]> {
 /** The maximum number of DNS servers in resolv.conf that the C library uses (MAXNS). */
 const NAME_SERVERS_MAX = 3;
 
-/** Returns the addresses in the lines `nameserver ADDRESS` of a resolv.conf. Deno accepts none with a zone. */
+/** Returns the `nameserver` addresses in a resolv.conf. Skips addresses with a zone, which Deno rejects. */
 export function nameServers(resolvConf: string): string[] {
   const found = Array.from(resolvConf.matchAll(/^nameserver[ \t]+([^\s#;]+)/gm), ([, address]) => address!);
   return found.filter((address) => parseIp(address) !== undefined && !address.includes("%")).slice(

@@ -22,8 +22,9 @@ export function createLibraryPlatform():
     },
   };
   if ("listenDatagram" in Deno) return ports;
-  // Deno has UDP only with --unstable-net. `node:dgram` works without, but costs more for each packet. Files and TCP stay
-  // Deno's own: in Deno 2.9, `node:fs` waits for the disk, and `node:net` accepts nothing after a lack of descriptors.
+  // Deno's UDP API requires --unstable-net. `node:dgram` doesn't, but has more overhead per packet. Files and TCP still
+  // use Deno's APIs: in Deno 2.9, `node:fs` blocks on the disk, and `node:net` stops accepting connections once it has
+  // run out of file descriptors.
   return {
     ...ports,
     bindGossip: async (host, port, options) =>

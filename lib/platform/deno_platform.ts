@@ -25,7 +25,7 @@ export function createPlatform(): Platform {
   const socketLimits = once(findLimits);
   return {
     ...createClientPlatform(),
-    // These replace the clock, and all that uses it.
+    // These override the clock and everything that depends on it.
     ...createPorts(clock, faults, async () => (await socketLimits()).gossipStreams),
     hasInterface,
     defaultRoute,

@@ -3,7 +3,7 @@ import { attempt } from "../base/attempt.ts";
 import { isPermitted } from "./permitted.ts";
 import { SystemRandom } from "./system_random.ts";
 
-/** One for the process, because it is never closed. */
+/** Shared by the whole process, because it is never closed. */
 const randomDevice = isPermitted({ name: "read", path: "/dev/urandom" })
   ? attempt(() => Deno.openSync("/dev/urandom"))
   : undefined;

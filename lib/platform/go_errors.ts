@@ -19,7 +19,7 @@ const WINSOCK_TEXTS: Readonly<Record<string, string>> = {
   10049: "cannot assign requested address",
   10050: "network is down",
   10051: "network is unreachable",
-  // Windows reports this one where Linux reports a write to a connection that the peer has closed.
+  // Windows reports this error for a write to a connection that the peer has closed.
   10053: "broken pipe",
   10054: "connection reset by peer",
   10060: "connection timed out",
@@ -44,14 +44,12 @@ export function systemErrorText(error: unknown, os?: string): string {
   const translated = WINSOCK_TEXTS[system?.[2] ?? ""];
   if (translated !== undefined) return translated;
   const text = system === null ? message : system[1]!;
-  // Only Deno writes `(os error 2)`. So this line does not ask for Deno on Node.js.
+  // Only Deno's errors contain `(os error 2)`, so this line never accesses `Deno` on Node.js.
   if (system !== null && (os ?? Deno.build.os) === "windows") return text;
   return text.charAt(0).toLowerCase() + text.slice(1);
 }
 
-/**
- * Converts the error of a process start: `Failed to spawn 'x': No such file ...` becomes `no such file or directory`.
- */
+/** Converts a spawn error: `Failed to spawn 'x': No such file ...` becomes `no such file or directory`. */
 export function startFailureText(error: unknown): string {
   return systemErrorText(error).replace(/^failed to spawn '[^']*': (.)/, (_, first) => first.toLowerCase());
 }
@@ -104,7 +102,7 @@ export function listenError(network: "tcp" | "udp" | "unix", host: string, endpo
   return new ListenError(network, isAddressInUse(cause), message, { cause });
 }
 
-/** Deno's errors have the name, and those of Node.js the code. */
+/** Deno identifies the error by its name, and Node.js by its code. */
 function isAddressInUse(error: unknown): boolean {
   return error instanceof Error &&
     (error.name === "AddrInUse" || (error as { code?: unknown }).code === "EADDRINUSE");
@@ -128,7 +126,7 @@ export function sendErrorText(endpoint: string, cause: unknown): string {
 }
 
 /**
- * Creates the error for a passed deadline: `read tcp 127.0.0.1:40000->127.0.0.1:7946: i/o timeout`.
+ * Creates a timeout error: `read tcp 127.0.0.1:40000->127.0.0.1:7946: i/o timeout`.
  * @param endpoint the remote address, or the path of a connection as for {@linkcode streamError}.
  */
 export function timeoutError(operation: "dial" | "read" | "write", endpoint: string): TransportError {

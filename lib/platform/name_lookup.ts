@@ -38,8 +38,8 @@ export async function lookUpHost(host: string, lookup: Lookup): Promise<string[]
 }
 
 /**
- * Refuses numbers that are no IP address. The system's resolver would read `127.0.0.010` as 127.0.0.8, and `10.0.5` as
- * 10.0.0.5 (inet_aton).
+ * Rejects numeric names that are not valid IP addresses. The system's resolver would read `127.0.0.010` as 127.0.0.8,
+ * and `10.0.5` as 10.0.0.5 (inet_aton).
  * @throws {Error} with the address that the user probably means.
  */
 function refuseNumbers(host: string): void {

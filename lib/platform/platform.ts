@@ -33,13 +33,13 @@ export interface InterfaceAddress {
 export interface DefaultRoute {
   /** The interface's name. Undefined when no interface was found. */
   readonly interfaceName: string | undefined;
-  /** Why the name can be wrong, such as `ip: permission denied`. Undefined when the name is certain. */
+  /** Why the name may be wrong, such as `ip: permission denied`. Undefined when the name is certain. */
   readonly fault: string | undefined;
 }
 
 /** A server of a service, from an SRV record. */
 export interface ServiceTarget {
-  /** A host name, with or without a dot at its end. */
+  /** A host name, with or without a trailing dot. */
   readonly host: string;
   readonly port: number;
 }
@@ -53,8 +53,8 @@ export interface HttpLimits {
    */
   readonly connectionsMax: number;
   /**
-   * The time limit for receiving a request. If many connections wait for a request, new ones have only a second. A
-   * second limit of the length `timeoutMs` applies to the answer, except for the type `text/event-stream`.
+   * The timeout for receiving a request. If many connections are waiting for a request, new ones get only one second.
+   * The response gets a separate timeout of `timeoutMs`, unless its type is `text/event-stream`.
    */
   readonly timeoutMs: number;
   /**
@@ -119,7 +119,7 @@ export interface GossipTransport extends ChannelTransport {
   readonly counters: Readonly<TransportCounters>;
   /** Starts to receive. Passes all packets and requests to `sink`. Call this method only once. */
   start(sink: TransportSink): void;
-  /** Listens at another IP address from now on. If it throws, nothing has changed. Only the agent's platform has it. */
+  /** Rebinds to another IP address. If it throws, nothing has changed. Only the agent's platform implements this. */
   rebind?(host: string): void;
   /**
    * Closes all sockets and streams. After this call, nothing is received, and the results of open exchanges are not
@@ -177,7 +177,7 @@ export interface ScriptOptions {
   onErrorOutput?(chunk: Uint8Array): void;
   /**
    * When this signal is aborted, all processes of the script receive SIGTERM, and five seconds later SIGKILL.
-   * {@linkcode Platform.runScript} waits for their end.
+   * {@linkcode Platform.runScript} waits for them to exit.
    */
   readonly abort?: AbortSignal;
   /** Called with the process ID of the shell, as soon as it has started. */
@@ -194,7 +194,7 @@ export interface ScriptResult {
    * Undefined if the output is closed.
    */
   readonly outputEnd?: Promise<void> | undefined;
-  /** The script of a background process that has lost its output, because too many others keep theirs open. */
+  /** The script whose background process had its output closed, because too many others were keeping theirs open. */
   readonly cutOff?: string | undefined;
 }
 
@@ -269,8 +269,8 @@ export interface Platform {
   readonly runtime: RuntimeInfo;
   env(name: string): string | undefined;
   /**
-   * Reads the first line of standard input, without its line end. At a terminal, asks for `what`, and hides the answer.
-   * @param isWhole with it, a pipe or a file is read until this function accepts the text so far, within 1 MiB.
+   * Reads the first line of standard input, without its line end. At a terminal, prompts for `what` with echo off.
+   * @param isWhole if given, a pipe or file is read until this function accepts the text so far, up to 1 MiB.
    * @throws {Error} when the line is too long, or after Ctrl-C.
    */
   readSecretLine(what: string, isWhole?: (text: string) => boolean): Promise<string>;
@@ -288,7 +288,7 @@ export interface Platform {
    * can use. Only the first call does this. Further calls return the same limits.
    */
   socketLimits(): Promise<SocketLimits>;
-  /** The time since the host has booted, in steps of a second. */
+  /** The time since the host booted, with a resolution of one second. */
   uptimeMs(): number;
   /** The system's monotonic time in microseconds, which other processes can compare; undefined if it is unknown. */
   systemMonotonicUs(): Promise<number | undefined>;
@@ -318,7 +318,7 @@ export interface Platform {
   filePorts(): Promise<FilePorts>;
   /** Opens a file of `-file`. @param path `-` means standard input. @throws {Error} `open PATH: no such file or directory`. */
   openInput(path: string): Promise<FileInput>;
-  /** Deletes the temporary directories with such files that killed agents have left. @returns their paths. Never rejects. */
+  /** Deletes temporary directories of rollout files left behind by killed agents. @returns their paths. Never rejects. */
   removeAbandonedFiles?(): Promise<string[]>;
   /** Listens on a TCP port. @throws {TransportError} `listen tcp 127.0.0.1:7373: bind: address already in use`. */
   listenStream(host: string, port: number): StreamListener;
@@ -343,7 +343,7 @@ export interface Platform {
     timeoutMs: number,
     canceled?: AbortSignal,
   ): Promise<StreamConnection>;
-  /** Speaks TLS on a connection of {@linkcode dialStream}. The result ends when the connection is closed. */
+  /** Starts TLS on a connection from {@linkcode dialStream}. The returned stream ends when the connection is closed. */
   startTls(connection: StreamConnection, options: TlsOptions): Promise<ClientStream>;
   /**
    * Listens on a Unix socket. Replaces the socket file of a process that has ended. Closing the listener removes the
@@ -363,7 +363,10 @@ export interface Platform {
    * `fork/exec /bin/sh: ...`.
    */
   runScript(script: string, options: ScriptOptions): Promise<ScriptResult>;
-  /** True if the shell with this ID from {@linkcode ScriptOptions.onStart} has not exited. Any agent can have started it. */
+  /**
+   * True if the shell with this ID from {@linkcode ScriptOptions.onStart} has not exited. Any agent may have started
+   * it.
+   */
   isScriptRunning?(pid: number): boolean;
   /**
    * Opens a socket that sends to a UDP port.
@@ -381,9 +384,9 @@ export interface Platform {
   readDashboard(): Promise<Uint8Array<ArrayBuffer>>;
   memoryUsage(): MemoryUsage;
   memoryRoom(): MemoryRoom;
-  /** Undefined where the system does not tell it. */
+  /** Undefined if the OS does not report this. */
   openFiles(): Promise<OpenFiles | undefined>;
-  /** The ports of this host's TCP listeners and UDP sockets. Undefined where the system does not tell them. */
+  /** The ports of this host's TCP listeners and UDP sockets. Undefined if the OS does not report them. */
   listeningPorts(): Promise<ReadonlySet<number> | undefined>;
   /** CPU time of the process since its start, user and system together, in milliseconds. */
   cpuTimeMs(): number;

@@ -11,21 +11,18 @@ import type { FaultHook } from "./faults.ts";
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 /**
- * The maximum time from the end of the running alarm to the deadline of the earliest timer. Within this limit, a
- * change of the timers needs no new alarm. This saves CPU time.
+ * How long before the earliest timer's deadline the pending alarm may fire. Within this tolerance, changing the timers
+ * does not reset the alarm, which saves CPU time.
  */
 const WAKE_TOLERANCE_MS = 10;
 
-/**
- * The minimum delay of a timer that counts as a standstill. In a standstill, the process is paused, or receives no
- * CPU time.
- */
+/** How late a timer must be to count as a stall, meaning that the process was paused or got no CPU time. */
 const STALL_MS_MIN = 500;
 
 /**
- * After timers have worked for this long, the next ones wait for an alarm of 1 ms, even if they are already due. While
- * alarms without delay follow each other, Deno 2.9 checks its sockets only once in 61 turns of the event loop. So work
- * in slices of 4 ms would delay acks by a quarter of a second.
+ * Once timer callbacks have run for this long, the next timers wait for a 1 ms alarm, even if they are already due.
+ * During back-to-back zero-delay alarms, Deno 2.9 polls its sockets only once every 61 event loop iterations, so work
+ * done in 4 ms slices would delay acks by a quarter of a second.
  */
 const BUSY_MS_MIN = 1;
 
@@ -118,7 +115,7 @@ export class SystemClock implements Clock {
   }
 
   #fireDue(): void {
-    // Read the time only once. So a timer that arms itself again without delay does not fire again in this loop.
+    // Read the time only once, so that a timer that rearms itself with zero delay does not fire again in this loop.
     const nowMs = performance.now();
     const lateMs = nowMs - (this.#heap.peek()?.deadlineMs ?? nowMs);
     this.#firing = true;

@@ -16,15 +16,15 @@ const FILE_MODE = 0o600;
 const SPECIAL_ON_WINDOWS = /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)|\.$/i;
 
 export class DenoFileDisk implements FileDisk {
-  /** As the user has written it. It can have links. */
+  /** The path as the user gave it. May contain symlinks. */
   readonly #givenPath: string | undefined;
-  /** Without links. Undefined until the directory is found or created. */
+  /** The path with symlinks resolved. Undefined until the directory is found or created. */
   #path: string | undefined = undefined;
   #temporary: TemporaryDirectory | undefined = undefined;
   #creation: Promise<string> | undefined = undefined;
   #isClosed = false;
 
-  /** @param path from the root directory; undefined for a temporary directory. */
+  /** @param path an absolute path; undefined for a temporary directory. */
   constructor(path: string | undefined) {
     this.#givenPath = path;
   }
@@ -44,7 +44,7 @@ export class DenoFileDisk implements FileDisk {
   }
 
   async restrict(): Promise<void> {
-    // Some file systems have no modes. If others can still write in the directory, the first write says so.
+    // Some file systems don't support modes. If others can still write to the directory, the first write reports it.
     if (this.#path !== undefined) await restrictDirectory(this.#path).catch(() => {});
   }
 
@@ -52,7 +52,7 @@ export class DenoFileDisk implements FileDisk {
     if (this.#path === undefined) return undefined;
     const path = `${this.#path}/${name}`;
     try {
-      // One call into another thread costs less than to open, read and close. Only this agent writes the files.
+      // One call to another thread is cheaper than a separate open, read and close. Only this agent writes the files.
       return (await Deno.readFile(path)).subarray(0, bytesMax);
     } catch (error) {
       const isLost = error instanceof Deno.errors.NotFound || systemErrorText(error) === "input/output error";
@@ -90,7 +90,7 @@ export class DenoFileDisk implements FileDisk {
   }
 
   async makeSubdirectory(name: string): Promise<string> {
-    // Handlers get this path, and the commands of Windows take a slash for the start of an option.
+    // Handlers receive this path, and Windows commands treat a slash as the start of an option.
     const path = absolutePath(`${await this.#ensureDirectory()}/${name}`);
     const explain = (error: unknown) => Promise.reject(pathError("mkdir", path, error));
     await Deno.mkdir(path, { recursive: true, mode: PRIVATE_DIRECTORY_MODE }).catch(explain);
@@ -139,7 +139,7 @@ export class DenoFileDisk implements FileDisk {
 
   async findOtherUser(): Promise<string | undefined> {
     if (this.#givenPath === undefined || this.#path === undefined) return undefined;
-    // An operator can have deleted the directory.
+    // An operator may have deleted the directory.
     return await findOtherUser(this.#path, this.#givenPath).catch(() => undefined);
   }
 
@@ -154,7 +154,7 @@ export class DenoFileDisk implements FileDisk {
     this.#temporary?.remove();
   }
 
-  /** An operator can delete the directory at any time. Calls for single pieces look for it only after a failure. */
+  /** An operator may delete the directory at any time. Per-piece operations check for it only after a failure. */
   async #ensureDirectory(): Promise<string> {
     const known = this.#creation;
     const path = await known?.catch(() => undefined);
@@ -223,7 +223,7 @@ function pathError(operation: string, path: string, cause: unknown): Error {
   return new Error(withoutHash(`${operation} ${path}: ${systemErrorText(cause)}`));
 }
 
-/** Leaves out the hash at the end of a path. With it, a guest who reads the error could test guesses of a secret. */
+/** Strips the hash from the end of a path. A guest who saw it in an error could use it to verify guesses of a secret. */
 function withoutHash(error: string): string {
   return error.replace(/\/[0-9a-f]{64}[^/:]*: /, ": ");
 }

@@ -20,7 +20,7 @@ import { absolutePath, fromStartDirectory } from "./working_directory.ts";
 
 /** The bit of a file's mode that lets every user read it. */
 const WORLD_READABLE = 0o004;
-/** The limit of a file with a configuration, tags, keys or a token. Files of users have a few kilobytes. */
+/** The size limit for config, tags, key and token files. In practice, they are a few kilobytes. */
 const TEXT_MIB_MAX = 8;
 
 export class DenoFiles implements Files {

@@ -23,8 +23,8 @@ export async function openInput(path: string): Promise<FileInput> {
 }
 
 /**
- * A program such as `cp -p` sets `mtime` back, but it cannot set `ctime`. That also changes when a rename replaces the
- * file. The open file then loses a link, but keeps its content.
+ * Programs such as `cp -p` can restore `mtime`, but not `ctime`. However, `ctime` also changes when a rename replaces
+ * the file. In that case, the open file loses a link but keeps its content.
  */
 function isWrittenBetween(before: Deno.FileInfo, after: Deno.FileInfo): boolean {
   if (before.mtime?.getTime() !== after.mtime?.getTime()) return true;

@@ -23,7 +23,7 @@ export interface OpenOptions {
   readonly write?: boolean;
   /** Writes at the end of the file. */
   readonly append?: boolean;
-  /** Creates the file. Fails if the name exists, also as a link. */
+  /** Creates the file. Fails if the name exists, even as a symlink. */
   readonly createNew?: boolean;
   /** The permissions of a new file. */
   readonly mode?: number;

@@ -10,7 +10,7 @@ export interface FilePorts {
    * @param path undefined for a temporary directory, which {@linkcode FileDisk.close} removes.
    */
   openDisk(path: string | undefined): FileDisk;
-  /** The room for a directory, which need not exist yet. Undefined if the system does not tell it. */
+  /** The disk space available to a directory, which need not exist yet. Undefined if the OS does not report it. */
   roomAt(path: string): Promise<DiskRoom | undefined>;
 }
 
@@ -20,7 +20,10 @@ export interface DiskRoom {
   readonly diskBytes: number;
 }
 
-/** Holds up the main thread only briefly, so that gossip does not wait. Arguments must not change until the result is there. */
+/**
+ * Blocks the main thread only briefly, so that gossip is not delayed. Don't modify the arguments until the promise
+ * settles.
+ */
 export interface FileCrypto {
   sha256(bytes: Uint8Array): Promise<Uint8Array>;
   /** AES-GCM. @returns the ciphertext and the tag, in any number of parts. */
@@ -41,36 +44,42 @@ export interface FileCrypto {
 export interface FileDisk {
   /** For messages. */
   readonly path: string;
-  /** Call it first. It leaves out notes. @throws {Error} if the directory, or a link to it, belongs to a user that is not trusted. */
+  /**
+   * Call this method first. The result omits notes.
+   * @throws {Error} if the directory, or a link to it, belongs to a user that is not trusted.
+   */
   list(): Promise<DiskEntry[]>;
-  /** Takes the permissions on the directory from other users, as far as possible. Never rejects. */
+  /** Revokes other users' permissions on the directory, where possible. Never rejects. */
   restrict(): Promise<void>;
   /** @returns undefined if the file is missing, or the device cannot read it. A longer file is cut at `bytesMax`. */
   read(name: string, bytesMax: number): Promise<Uint8Array | undefined>;
   /** Replaces a file atomically. Until {@linkcode sync}, a power failure can leave it empty or damaged. */
   write(name: string, bytes: Uint8Array): Promise<void>;
-  /** Waits until the device has the content of a written file. A missing one is no error. */
+  /** Flushes a written file to disk. A missing file is not an error. */
   sync(name: string): Promise<void>;
-  /** Waits until the device has the names of the files, where the system allows that. Never rejects. */
+  /** Flushes the directory entries to disk, if the OS supports it. Never rejects. */
   syncDirectory(): Promise<void>;
   /** Creates a subdirectory, unless it exists. @returns its absolute path. */
   makeSubdirectory(name: string): Promise<string>;
-  /** Begins a file in a subdirectory, and creates that if necessary. */
+  /** Opens a new file in a subdirectory, creating the subdirectory if necessary. */
   create(directory: string, name: string): Promise<NewFile>;
   /**
-   * Removes a file, or a subdirectory with its content, but nothing behind a mount point. A missing one is no error.
-   * @throws {Error} that names an entry that stays. All others are removed before.
+   * Removes a file, or a subdirectory and its contents, without crossing mount points. A missing path is not an error.
+   * @throws {Error} naming an entry that could not be removed, after removing everything that could.
    */
   remove(name: string): Promise<void>;
-  /** The text of this agent's note in the directory; "" if it has none. It needs no {@linkcode list}. Never rejects. */
+  /** The text of this agent's note in the directory; "" if it has none. Works before {@linkcode list}. Never rejects. */
   readNote(): Promise<string>;
-  /** Replaces and syncs that note, which also tells other agents that this one has sets here. Undefined removes it. */
+  /**
+   * Replaces and syncs this agent's note, which also tells other agents that it stores file sets here. Pass undefined
+   * to remove the note.
+   */
   writeNote(text: string | undefined): Promise<void>;
-  /** The path by which another agent has sets in this directory; undefined if none has. */
+  /** The path through which another agent stores file sets in this directory; undefined if there is no such agent. */
   findOtherUser(): Promise<string | undefined>;
-  /** Infinity if the system does not tell it. */
+  /** Infinity if the OS does not report it. */
   freeBytes(): Promise<number>;
-  /** Waits for the disk, because the process is about to end. */
+  /** Blocks on disk I/O, because the process is about to exit. */
   close(): void;
 }
 

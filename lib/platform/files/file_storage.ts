@@ -50,7 +50,7 @@ export class FileStorage implements OpenedStorage {
   /**
    * Opens or creates the file, and reads it.
    * @param faults receives the errors that callbacks throw.
-   * @param currentPath converts a path from the time of this call to the present path of the same file.
+   * @param currentPath maps a path that was valid at the time of this call to the file's current path.
    * @throws {StorageError} with the text of a Go program, such as `open PATH: permission denied`.
    */
   static async open(
@@ -140,12 +140,15 @@ export class FileStorage implements OpenedStorage {
     return this.#file;
   }
 
-  /** @returns false if another process has the lock. Without locks, as in Node.js, in Deno 2.4 and on some file systems, true. */
+  /**
+   * @returns false if another process holds the lock. Always true where locking is unsupported: in Node.js, in Deno 2.4
+   *   and on some file systems.
+   */
   #lock(file: OpenFile): boolean {
     return !this.#options.isExclusive || attempt(() => file.tryLockSync?.(true)) !== false;
   }
 
-  /** Passes the bytes to a thread before it returns. So they are written even if the program exits directly afterwards. */
+  /** Hands the bytes to a thread before returning, so they are written even if the program exits right afterwards. */
   async #append(bytes: Uint8Array, isSynced: boolean): Promise<void> {
     const file = this.#file ?? await this.#open();
     await orStorageError("write", this.path, () => writeAll(file, bytes));

@@ -68,8 +68,8 @@ export async function openNamed(disk: Disk, path: string, options: OpenOptions):
 
 /** Creates a file, and opens it for reading and appending. @throws {Error} if the name exists. */
 export async function createFile(disk: Disk, path: string, mode: number): Promise<OpenFile> {
-  // Deno 2.4 opens files in the main thread. This rename changes nothing, but waits in another thread while the file
-  // system has stalled. So only a stall that begins between the two calls stops the process.
+  // Deno 2.4 opens files on the main thread. If the file system is stalled, this no-op rename waits it out on another
+  // thread. The process then blocks only if a stall begins between the two calls.
   await disk.rename(path, path).catch(ignore);
   return await disk.open(path, { read: true, append: true, createNew: true, mode });
 }
@@ -87,7 +87,7 @@ export async function giveToOwner(
   if (disk.uid() !== 0 || uid === null || gid === null || (uid === created.uid && gid === created.gid)) {
     return;
   }
-  // `Deno` has no function for this. Node.js has getBuiltinModule() since its version 20.16.
+  // `Deno` has no function for this. Node.js added getBuiltinModule() in version 20.16.
   const fs = process.getBuiltinModule?.("node:fs");
   if (fs === undefined) return;
   const { promisify } = process.getBuiltinModule("node:util");

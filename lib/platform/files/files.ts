@@ -5,17 +5,17 @@ export interface FileFacts {
   readonly isDirectory: boolean;
   /** True if every user of the system may read the file. False on Windows. */
   readonly isWorldReadable: boolean;
-  /** The number of its group. Undefined on Windows. */
+  /** The file's group ID. Undefined on Windows. */
   readonly gid?: number | undefined;
 }
 
-/** How the file of a snapshot or a history is opened. */
+/** Options for opening a snapshot or history file. */
 export interface StorageOptions {
-  /** True if no other process may open the file so at the same time. @default false */
+  /** True to lock the file, so that no other process can open it with this option at the same time. @default false */
   readonly isExclusive?: boolean;
   /** The permissions of a new file. @default 0o644 */
   readonly mode?: number;
-  /** Asked when the file to replace was deleted. If false, the replacement does nothing. By default, it creates the file. */
+  /** Called if the file to be replaced was deleted. Return false to skip the write. By default, the file is recreated. */
   readonly mayRecreate?: () => boolean;
 }
 
@@ -32,12 +32,12 @@ export interface OpenedStorage extends Storage {
 
 /** A file for {@linkcode Files.create}. */
 export interface NewFile {
-  /** From the root directory. */
+  /** An absolute path. */
   readonly path: string;
   readonly text: string;
   /** The permissions, whatever the umask is. Only the owner may write. */
   readonly mode: number;
-  /** The owner of the file's directory, if root has to create that. */
+  /** The owner of the file's directory, if root has to create the directory. */
   readonly user?: string | undefined;
 }
 
@@ -62,11 +62,11 @@ export interface Files {
    * @throws {Error} like {@linkcode readText} for other failures.
    */
   stat(path: string): FileFacts | undefined;
-  /** The path from the root directory, without `.` and `..`. */
+  /** The absolute path, without `.` and `..`. */
   absolutePath(path: string): string;
   /**
-   * True if a user of this host can read or write a file, or use the files in a directory. Undefined if this process cannot
-   * find it out, for example because there is no such file.
+   * True if a user of this host can read or write a file, or use the files in a directory. Undefined if this process
+   * cannot tell, for example because there is no such file.
    */
   isAllowed(user: string, use: "read" | "write" | "enter", path: string): boolean | undefined;
   /** @throws {Error} if {@linkcode writeText} would refuse a symbolic link in `path`, because of its owner. */
@@ -78,19 +78,20 @@ export interface Files {
    */
   writeText(path: string, text: string, mode: number): Promise<void>;
   /**
-   * Creates all these files in their order, or none. Missing directories are created too. If this process belongs to root,
-   * each file gets the owner of its directory.
-   * @throws {Error} like {@linkcode readText}, also if one of the files exists.
+   * Creates the files in order, along with any missing directories. Either all files are created, or none. When running
+   * as root, each file gets the same owner as its directory.
+   * @throws {Error} like {@linkcode readText}, including when one of the files already exists.
    */
   create(files: readonly NewFile[]): Promise<void>;
   /** Changes no file. @throws {Error} if this process could neither open this file for writing nor create it. */
   checkWritable(path: string): Promise<void>;
   /**
-   * Provides a directory in which only this user can write. On Windows, it has the access rules of its parent instead.
-   * @param mode of a new directory, whatever the umask is. An existing one keeps its mode and its group.
-   * @throws {Error} like {@linkcode readText}, also if another user can write in it.
+   * Ensures that a directory exists and that only this user can write to it. On Windows, it inherits its parent's
+   * access rules instead.
+   * @param mode applies to a new directory, regardless of the umask. An existing directory keeps its mode and group.
+   * @throws {Error} like {@linkcode readText}, including when another user can write to it.
    */
   ownDirectory(path: string, mode: number): Promise<void>;
-  /** Removes a file, if it exists and this user may. */
+  /** Removes a file if it exists and this user has permission. */
   remove(path: string): Promise<void>;
 }

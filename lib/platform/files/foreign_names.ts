@@ -15,7 +15,7 @@ interface Entry {
  */
 export function withForeignNames(directory: string, listed: readonly Entry[]): Entry[] {
   const foreign = foreignNames(directory);
-  // Later versions of Deno list a foreign name with replaced characters.
+  // Later Deno versions list non-UTF-8 names with replacement characters.
   const replaced = foreign.map((name) => name.toWellFormed());
   return [
     ...listed.filter(({ name }) => !replaced.includes(name)),

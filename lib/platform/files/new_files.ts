@@ -14,7 +14,7 @@ import { accountOf } from "./other_user.ts";
 
 const WRITABLE_BY_OTHERS = 0o022;
 
-/** Creates a file and its missing directories. If that fails, no new file stays. @param path is absolute. */
+/** Creates a file and its missing directories. If that fails, no file is left behind. @param path is absolute. */
 export async function createNewFile({ path, text, mode, user }: NewFile): Promise<void> {
   const { basename, dirname, join } = process.getBuiltinModule("node:path");
   const directory = await followLinks(Deno, dirname(path));
@@ -40,7 +40,7 @@ export async function ownDirectory(path: string, mode: number): Promise<string> 
   return directory;
 }
 
-/** With a strict umask, the users for whom a file is meant could not read it. Windows has no umask. */
+/** A strict umask would make a file unreadable to its intended users. Windows has no umask. */
 async function withUsualUmask(work: () => Promise<void>): Promise<void> {
   const umask = attempt(() => Deno.umask(WRITABLE_BY_OTHERS));
   try {

@@ -2,7 +2,7 @@
 import { attempt } from "../../base/attempt.ts";
 import { absolutePath } from "./working_directory.ts";
 
-/** The operators of `test`. `enter` is to use the files in a directory. */
+/** The operators of `test`. `enter` means accessing the files in a directory. */
 const OPERATORS = { read: "-r", write: "-w", enter: "-x" } as const;
 
 /**
@@ -20,12 +20,12 @@ export function isAllowed(user: string, use: keyof typeof OPERATORS, path: strin
     // Another user cannot start a program in a directory such as /root.
     const { success } = new Deno.Command("test", { args: [OPERATORS[use], target], cwd: "/", ...ids })
       .outputSync();
-    // `test` runs without the user's additional groups, which can allow more.
+    // `test` runs without the user's supplementary groups, which may grant more access.
     return success || !hasAdditionalGroup(user) ? success : undefined;
   });
 }
 
-/** The numbers of a local user and of its group; undefined if there is no such user. */
+/** The UID and GID of a local user; undefined if there is no such user. */
 export function accountOf(user: string): { readonly uid: number; readonly gid: number } | undefined {
   const accounts = Deno.readTextFileSync("/etc/passwd").split("\n").map((line) => line.split(":"));
   const account = accounts.find(([name]) => name === user);

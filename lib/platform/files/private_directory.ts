@@ -22,7 +22,7 @@ export async function findOwnDirectory(path: string): Promise<string | undefined
   throw new Error("the directory belongs to another user. Make the agent's user its owner");
 }
 
-/** Takes all permissions from the group and from others, unless the directory is shared on purpose. */
+/** Removes all group and world permissions, unless the directory is shared on purpose. */
 export async function restrictDirectory(path: string): Promise<void> {
   // Windows has no modes. A directory inherits the access rules of its parent.
   if (Deno.build.os === "windows") return;

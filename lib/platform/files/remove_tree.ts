@@ -9,9 +9,9 @@ import { lstatOrUndefined } from "./file_writing.ts";
 import { isOwn, PRIVATE_DIRECTORY_MODE } from "./private_directory.ts";
 
 /**
- * Removes a file, or a directory with its content, also with read-only directories. It follows no link, and enters no
- * mount point. A missing path is no error.
- * @throws {Error} that names the first entry that stays. All others are removed before.
+ * Removes a file, or a directory and its contents, including read-only directories. Never follows symlinks or crosses
+ * mount points. A missing path is not an error.
+ * @throws {Error} naming the first entry that could not be removed, after removing everything that could.
  */
 export async function removeTree(path: string): Promise<void> {
   const info = await lstatOrUndefined(Deno, path);
@@ -20,7 +20,10 @@ export async function removeTree(path: string): Promise<void> {
   await removeExcept(directory, await findMountPoints(directory));
 }
 
-/** For the end of a process, and a directory that no handler has got. It stays if Linux has a mount point there. */
+/**
+ * For use at process exit, on a directory that was never passed to a handler. On Linux, does nothing if the directory
+ * is or contains a mount point.
+ */
 export function removeTreeNow(path: string): void {
   if (mountPointsIn(Deno.realPathSync(path), readMountTable() ?? "").length > 0) return;
   Deno.removeSync(path, { recursive: true });
@@ -30,14 +33,14 @@ async function removeExcept(path: string, mountPoints: readonly string[]): Promi
   if (mountPoints.includes(path)) throw new Error(`remove ${path}: it is a mount point`);
   const inner = mountPoints.filter((point) => point.startsWith(`${path}/`));
   const recursive = inner.length === 0;
-  // Deno's own walk comes first. It is faster, is safe against a directory that becomes a link meanwhile, and removes
-  // names that are not UTF-8. But it stops at the first error.
+  // Try Deno's recursive removal first. It is faster, is safe if a directory is swapped for a symlink along the way,
+  // and handles non-UTF-8 names. However, it stops at the first error.
   if (recursive && await removeEntry(path, true).then(() => true, () => false)) return;
   const errors = await removeContent(path, inner);
   await removeEntry(path, recursive).catch((error) => Promise.reject(errors[0] ?? error));
 }
 
-/** @returns an error for each entry that stays. */
+/** @returns an error for each entry that could not be removed. */
 async function removeContent(path: string, mountPoints: readonly string[]): Promise<unknown[]> {
   const info = await lstatOrUndefined(Deno, path);
   if (!info?.isDirectory) return [];
@@ -59,7 +62,7 @@ async function removeEntry(path: string, recursive: boolean): Promise<void> {
   }
 }
 
-/** @param directory has no links. */
+/** @param directory must not contain symlinks. */
 async function findMountPoints(directory: string): Promise<string[]> {
   // Windows mounts a volume with a junction, which counts as a link.
   if (Deno.build.os === "windows") return [];
@@ -68,7 +71,7 @@ async function findMountPoints(directory: string): Promise<string[]> {
   return await otherDevicesIn(directory, (await Deno.stat(`${directory}/..`)).dev);
 }
 
-/** Undefined on other systems than Linux. */
+/** Undefined on systems other than Linux. */
 function readMountTable(): string | undefined {
   return attempt(() => Deno.readTextFileSync(MOUNT_TABLE_PATH));
 }

@@ -11,8 +11,9 @@ import { objectOf, type Of, readStored, TEXT } from "../../base/schema.ts";
 import { removeQuietly } from "./file_writing.ts";
 
 /**
- * With eight more digits, a name looks like that of a piece, but no hash begins so. After a downgrade, the agent then
- * deletes the note. It would stop to clean a directory in which it finds another name.
+ * A note's name is this prefix plus eight hex digits. It looks like the name of a piece, but no real hash starts with
+ * so many zeros. After a downgrade, the older agent therefore deletes the note. Any other kind of name would stop that
+ * agent from cleaning the directory.
  */
 const NAME_PREFIX = "0".repeat(56);
 const NOTE = objectOf({ path: TEXT, text: TEXT });
@@ -37,7 +38,7 @@ export async function readNote(file: string): Promise<Note | undefined> {
 }
 
 /**
- * Deletes the notes that are out of date, as after a move of the snapshot.
+ * Deletes stale notes, such as those left after the snapshot was moved.
  * @returns the path of another agent that has a note in this directory.
  */
 export async function findOtherUser(directory: string, ownPath: string): Promise<string | undefined> {
@@ -51,12 +52,12 @@ export async function findOtherUser(directory: string, ownPath: string): Promise
   return undefined;
 }
 
-/** True also if the path cannot be followed now, because the other agent may still be able to. */
+/** Also true if this process cannot resolve the path right now, because the other agent may still be able to. */
 function mayLeadTo(path: string, directory: string): Promise<boolean> {
   return isSameDirectory(path, directory).catch((error) => !(error instanceof Deno.errors.NotFound));
 }
 
-/** True if both paths are two ways to write the path of one agent. */
+/** True if `a` and `b` are two spellings of the same agent's path. */
 async function isSameEntry(a: string, b: string): Promise<boolean> {
   const { basename, dirname } = process.getBuiltinModule("node:path");
   return basename(a) === basename(b) && await isSameDirectory(dirname(a), dirname(b)).catch(() => false);
@@ -66,7 +67,7 @@ async function isSameDirectory(a: string, b: string): Promise<boolean> {
   return await identityOf(a) === await identityOf(b);
 }
 
-/** Only the inode shows that a bind mount is the same directory. Windows may tell none. */
+/** Only the inode shows that a bind mount is the same directory. Windows may not report one. */
 async function identityOf(path: string): Promise<string> {
   const { dev, ino } = await Deno.stat(path);
   return ino ? `${dev} ${ino}` : await Deno.realPath(path);

@@ -21,7 +21,7 @@ export class TemporaryDirectory {
   static async create(): Promise<TemporaryDirectory> {
     const path = await Deno.makeTempDir({ prefix: PREFIX });
     const marker = await Deno.open(`${path}/${MARKER}`, { write: true, createNew: true, mode: 0o600 });
-    // An empty marker does not count. So the directory is safe before the lock, and on a file system without locks.
+    // Empty markers are ignored. This protects the directory until it is locked, and on file systems without locks.
     await marker.lock(true).then(() => marker.write(new TextEncoder().encode(MARKER_TEXT))).catch(() => {});
     return new TemporaryDirectory(path, marker);
   }
@@ -31,7 +31,7 @@ export class TemporaryDirectory {
     this.#marker = marker;
   }
 
-  /** Waits for the disk, because the process may be about to end. Never throws. */
+  /** Blocks on disk I/O, because the process may be about to exit. Never throws. */
   remove(): void {
     attempt(() => this.#marker.close());
     attempt(() => removeTreeNow(this.path));
@@ -72,7 +72,7 @@ async function isAbandoned(path: string): Promise<boolean> {
 function isLocked(path: string): boolean | undefined {
   const file: Deno.FsFile & { tryLockSync?(isExclusive: boolean): boolean } = Deno.openSync(path);
   try {
-    // Deno 2.4 can only wait for a lock.
+    // Deno 2.4 only has blocking locks.
     return file.tryLockSync === undefined ? isFileLocked(path) : !file.tryLockSync(true);
   } finally {
     file.close();

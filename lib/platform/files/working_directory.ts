@@ -7,7 +7,7 @@ import { attempt } from "../../base/attempt.ts";
 const START = attempt(Deno.cwd) ?? "/";
 let hasLeft = false;
 
-/** Matches a POSIX path from the root directory in which no name is empty or begins with a dot. */
+/** Matches an absolute POSIX path in which no component is empty or starts with a dot. */
 const RESOLVED = /^(?:\/[^/.][^/]*)+$/;
 
 /** Resolves a relative `path` from the directory in which the program was started, even if the process has left it. */
@@ -15,7 +15,7 @@ export function fromStartDirectory(path: string): string {
   return hasLeft && path !== "" && !path.startsWith("/") ? `${START}/${path}` : path;
 }
 
-/** Like {@linkcode fromStartDirectory}, but also if the process is still in that directory after it was deleted. */
+/** Like {@linkcode fromStartDirectory}, but also works if that directory was deleted while the process is in it. */
 export function fromStartPath(path: string): string {
   const isDeleted = !path.startsWith("/") && START !== "/" && attempt(Deno.cwd) === undefined;
   return isDeleted ? `${START}/${path}` : fromStartDirectory(path);
@@ -29,9 +29,9 @@ export function fromThisDirectory(): (path: string) => string {
     here === undefined || rooted.test(path) || attempt(Deno.cwd) === here ? path : `${here}/${path}`;
 }
 
-/** Returns the path from the root directory, without `.` and `..`. */
+/** Returns the absolute path, without `.` and `..`. */
 export function absolutePath(path: string): string {
-  // Commands pass the path of the RPC socket, and would start much later with a module of Node.js.
+  // Fast path: commands call this for the RPC socket, and loading a Node.js module would slow their startup a lot.
   if (Deno.build.os !== "windows" && RESOLVED.test(path)) return path;
   return process.getBuiltinModule("node:path").resolve(START, path);
 }
@@ -48,7 +48,7 @@ export function childDirectory(): string {
     hasLeft = true;
     return "/";
   }
-  // Enter the directory again, because its permissions can have changed since the start.
+  // Enter the directory again, because its permissions may have changed since startup.
   return attempt(() => {
     Deno.chdir(here);
     return here;

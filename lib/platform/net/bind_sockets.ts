@@ -21,7 +21,7 @@ export interface BoundSockets {
  * @throws {TransportError} for example `listen udp 127.0.0.1:7946: bind: address already in use`. No socket stays open.
  */
 export function bindSockets(host: string, port: number): BoundSockets {
-  // The executable has this option. `deno install` and `deno run` need it if they do not read deno.json.
+  // The executable is built with --unstable-net. `deno install` and `deno run` need the flag unless they read deno.json.
   if (!("listenDatagram" in Deno)) {
     throw new TransportError("local", "Deno allows no UDP: run or install this program with --unstable-net");
   }
@@ -69,7 +69,7 @@ function tryBindDual(port: number): Deno.TcpListener | undefined {
   // This fails for example if the system has no IPv6. The caller then tries the address that the user gave.
   const dual = attempt(() => Deno.listen({ hostname: WILDCARD_V6, port }));
   if (dual === undefined) return undefined;
-  // `dual` accepts IPv4 only if it blocks the IPv4 port. But another process can be what blocks that port.
+  // If `dual` accepts IPv4, this bind fails. But it also fails if another process holds the IPv4 port.
   const v4 = attempt(() => Deno.listen({ hostname: WILDCARD_V4, port: dual.addr.port }));
   if (v4 === undefined && !separatesFamilies(dual.addr.port)) return dual;
   if (v4 !== undefined) closeQuietly(v4);
@@ -78,7 +78,7 @@ function tryBindDual(port: number): Deno.TcpListener | undefined {
 }
 
 /**
- * True if a socket at `::` gets no IPv4: on Windows, and on Linux with `net.ipv6.bindv6only`.
+ * True if a socket bound to `::` is IPv6-only: on Windows, and on Linux with `net.ipv6.bindv6only`.
  * @param port a TCP port that this process has bound at `::`, so that the test opens no other port.
  */
 export function separatesFamilies(port: number): boolean {

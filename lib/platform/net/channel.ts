@@ -5,15 +5,15 @@
 import type { Address } from "../../base/address.ts";
 import type { FrameReader, Transport } from "../../base/ports.ts";
 
-/** Limits how much of a reply is on its way. */
+/** Limits how much of a reply is in flight. */
 export interface FlowControl {
-  /** The peer sends so many bytes, and then waits until the channel allows more. The request tells it that. 0 for no limit. */
+  /** How many bytes the peer may send before it waits for more credit, as stated in the request. 0 for no limit. */
   readonly windowBytes: number;
   /** Called when bytes of the reply have arrived. @returns the window from now on. */
   onBytes(count: number): number;
 }
 
-/** Sends requests to one address, one after the other. It keeps its connection open, and connects again if necessary. */
+/** Sends requests to one address, one at a time. Keeps its connection open, and reconnects if necessary. */
 export interface Channel {
   readonly to: Address;
   /** True once the peer has accepted a connection. */

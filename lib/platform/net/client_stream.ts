@@ -14,6 +14,6 @@ export interface TlsOptions {
   readonly host: string;
   /** True to accept every certificate. */
   readonly skipsVerify: boolean;
-  /** The certificates of the trusted authorities, in PEM. Without any, the runtime's list counts. */
+  /** The trusted CA certificates, in PEM format. Defaults to the runtime's list. */
   readonly authorities?: string;
 }

@@ -18,7 +18,7 @@ interface MessageSocket {
   close(): void;
 }
 
-/** Queues datagrams, and sends them one after the other. */
+/** Queues datagrams, and sends them one at a time. */
 class QueuedSender implements DatagramSender {
   readonly #socket: MessageSocket;
   readonly #waiting: Uint8Array[] = [];

@@ -7,9 +7,9 @@ import type { HttpHandler, HttpLimits, HttpListener } from "../platform.ts";
 import { addressOf, closeQuietly } from "./stream_io.ts";
 
 /**
- * The maximum number of connections that can wait long for a request. Further connections are closed after
- * {@linkcode SHORT_MS} without a request. Otherwise, clients without a token could use much memory: Deno's server also
- * accepts HTTP/2, and keeps up to 16 MiB of headers for each connection before the handler can check a token.
+ * The maximum number of connections that get the full timeout to send a request. Any others are closed after
+ * {@linkcode SHORT_MS} without a request. Otherwise, clients without a token could use a lot of memory: Deno's server
+ * also accepts HTTP/2, and keeps up to 16 MiB of headers for each connection before the handler can check a token.
  */
 const WAITING_MAX = 16;
 const SHORT_MS = 1_000;
@@ -39,8 +39,8 @@ export class DenoHttpListener implements HttpListener {
   /** The open connections without a current request. The connection that has waited longest comes first. */
   readonly #idle = new Set<HttpConnection>();
   /**
-   * The sizes of the answers that clients have perhaps not read yet, the oldest first. The next request on a connection
-   * shows that the client has read the answer. At most one entry for each open connection.
+   * The sizes of the responses that clients may not have read yet, oldest first. A new request on a connection shows
+   * that the client has read the previous response. At most one entry per open connection.
    */
   readonly #unread = new Map<HttpConnection, number>();
 
@@ -78,7 +78,7 @@ export class DenoHttpListener implements HttpListener {
     }
   }
 
-  /** Answers the requests of one connection, one after the other. */
+  /** Serves the requests on one connection, one at a time. */
   async #serve(connection: HttpConnection, remote: string): Promise<void> {
     const timer = new Timer(() => this.#drop(connection));
     this.#open.add(connection);

@@ -12,8 +12,8 @@ import type { ServiceSockets } from "./service_sockets.ts";
 import { UdpSocket } from "./udp_socket.ts";
 
 /**
- * How long a flood of requests can delay the timers and the other sockets. Streams have to wait first, so that their
- * long replies leave time for datagrams.
+ * How long a flood of requests can delay the timers and the other sockets. Streams yield sooner, so that their long
+ * replies leave time for datagrams.
  */
 const DATAGRAM_YIELD_MS = 30;
 const STREAM_YIELD_MS = 10;
@@ -27,7 +27,7 @@ export function bindService(host: string, wantedPort: number, faults: FaultHook)
     send: (bytes, to) => datagrams.send(bytes, to),
     close: () => datagrams.close(),
   };
-  // The watch enlarges the receive buffer.
+  // `LossWatch` enlarges the receive buffer.
   const socket = datagramSocket(paced, faults, new LossWatch(datagrams));
   return {
     bound: Address.fromHost(host, port),
@@ -38,8 +38,8 @@ export function bindService(host: string, wantedPort: number, faults: FaultHook)
 }
 
 /**
- * While a socket is ready, Deno looks at timers and other sockets only now and then: Deno 2.4 after 2000 operations. So
- * a timer of our own shows whether they wait. It runs only after a request.
+ * While a socket stays ready, Deno rarely checks timers and other sockets (every 2000 operations in Deno 2.4). A timer
+ * of our own detects when they are being starved. It is armed only after a request.
  */
 function watchYields(yieldMs: number): ServiceSockets["overdueYield"] {
   let yielded: Promise<void> | undefined;

@@ -54,7 +54,7 @@ interface BoundSockets {
   readonly sockets: GossipSockets;
 }
 
-/** A wildcard means both families. If the system has no socket for both, each family that it has gets its own. */
+/** A wildcard covers IPv4 and IPv6. Without dual-stack sockets, each available family gets its own sockets. */
 function openSockets(host: string, port: number, options: GossipOptions, faults: FaultHook): BoundSockets {
   for (let tries = 1;; tries++) {
     const first = openFamily(host, port, options, faults);
@@ -63,7 +63,7 @@ function openSockets(host: string, port: number, options: GossipOptions, faults:
     try {
       return pair(first, openFamily(bound.isIpv6 ? WILDCARD_V4 : WILDCARD_V6, bound.port, options, faults));
     } catch (error) {
-      // As on a system with one socket for both families, a wildcard can do without IPv6, but needs the IPv4 port.
+      // As with a dual-stack socket, IPv6 is optional for a wildcard, but the IPv4 port must be free.
       const isTaken = error instanceof ListenError && error.isInUse;
       if (!(isTaken && bound.isIpv6 && separatesFamilies(bound.port))) return first;
       sockets.listener.close();

@@ -39,7 +39,7 @@ export async function dialStream(
  *
  * @param hosts IP literals, at least one; "" means this host.
  * @param timeoutMs the time limit for all addresses together.
- * @param canceled ends the attempt as the time limit does.
+ * @param canceled aborts the attempt, just like a timeout.
  * @throws {TransportError} the failure of the first address: `dial tcp 127.0.0.1:7373: connect: connection refused`.
  */
 export async function dialFirst(
@@ -55,7 +55,7 @@ export async function dialFirst(
     const endpoint = joinHostPort(hosts[0]!, port);
     throw new TransportError("refused", `dial tcp ${endpoint}: connect: connection refused`);
   }
-  // Node.js 20 can lose a timeout in `AbortSignal.any()` to the garbage collector.
+  // Node.js 20 may garbage-collect a timeout signal that was passed to `AbortSignal.any()`.
   const end = new AbortController();
   const abort = () => end.abort();
   const cancelAlarm = alarm(abort, timeoutMs);

@@ -22,8 +22,8 @@ export interface ExchangeClientOptions extends ExchangeContext {
 export class ExchangeClient {
   readonly #context: ExchangeClientOptions;
   /**
-   * All exchanges that have not ended. The budget limits only the exchanges without a reply. A caller can keep a
-   * connection open after the reply. The callers must limit the number of these connections.
+   * All open exchanges. The budget covers only those still waiting for a reply. Callers that keep connections open
+   * after the reply must limit their number themselves.
    */
   readonly #exchanges = new Set<OutboundExchange>();
   #closed = false;
@@ -92,7 +92,7 @@ export class ExchangeClient {
 class OutboundExchange {
   readonly #to: Address;
   readonly #context: ExchangeClientOptions;
-  /** Counts the request. Call its method `beginWrite` before {@linkcode run}. */
+  /** Charges the request to the budget. Call `share.beginWrite` before {@linkcode run}. */
   readonly share: StreamShare;
   readonly #buffer = new MessageBuffer();
   readonly #dial = new AbortController();
@@ -142,7 +142,7 @@ class OutboundExchange {
     await this.keepable.watch(hasMore);
   }
 
-  /** Releases all resources. If {@linkcode run} was called, first wait for its end and use its result. */
+  /** Releases all resources. If {@linkcode run} was called, wait for it to finish and consume its result first. */
   end(): void {
     this.#context.clock.disarm(this.#deadline);
     if (this.#conn !== undefined) closeQuietly(this.#conn);

@@ -16,24 +16,24 @@ import type { TcpConnection, TcpListener } from "./sockets.ts";
 import { addressOf, closeQuietly, MessageBuffer, pathOf, writeAll } from "./stream_io.ts";
 
 /**
- * After the reply, the server waits until the peer closes the connection. These are the limits of this wait: the time,
- * and the number of received bytes. At either limit, the server closes the connection.
+ * After replying, the server waits for the peer to close the connection. It gives up and closes the connection itself
+ * after this much time, or after receiving this many bytes.
  */
 const LINGER_MS_MAX = 1000;
 const LINGER_BYTES_MAX = 256 * 1024;
 /**
  * Requests up to this size are handled immediately: pings, and joins of new members. Longer requests can take 0.1 s
- * each. They are handled one after the other, with pauses.
+ * each. They are handled one at a time, with pauses.
  */
 const QUICK_REQUEST_BYTES_MAX = 4096;
 /**
- * The minimum time that long requests take between two pauses. If there were a pause after each request, one host could
- * send many short ones, and the pauses would delay the requests of all other hosts.
+ * The minimum time spent on long requests between pauses. If there were a pause after each request, one host could send
+ * many short ones, and the pauses would delay the requests of all other hosts.
  */
 const WORK_MS = 5;
 /** The length of a pause. Several hundred packets can be handled in this time. */
 const PAUSE_MS = 5;
-/** Streams wait for a further request only while no more than this part of the allowed streams is open. */
+/** A stream is kept open for another request only if at most this fraction of the stream limit is in use. */
 const REUSE_SHARE_MAX = 1 / 4;
 
 type Answer = ReturnType<TransportSink["onExchange"]>;

@@ -7,7 +7,10 @@ import { pause } from "../waiting.ts";
 
 /** The maximum number of addresses. It bounds the work for each datagram while the server is down. */
 const HOSTS_MAX = 8;
-/** How long another host gets to refuse the first datagram. If it takes longer, the datagrams until then are lost. */
+/**
+ * How long to wait for a remote host to refuse the first datagram. If the refusal comes later, the datagrams sent in
+ * the meantime are lost.
+ */
 const REFUSAL_MS = 100;
 
 /**

@@ -18,16 +18,16 @@ import type { Connection } from "./sockets.ts";
 const CREDIT_BYTES = 4;
 export const RECEIPT: Uint8Array = new Uint8Array(1);
 
-/** Decides the credits for one reply. */
+/** Tracks the credit granted for one reply, and decides when to grant more. */
 export class CreditCounter {
   #allowedBytes: number;
 
-  /** @param windowBytes that of the request; 0 for no limit. */
+  /** @param windowBytes the window specified in the request; 0 for no limit. */
   constructor(windowBytes: number) {
     this.#allowedBytes = windowBytes || Infinity;
   }
 
-  /** @returns the credit to send; undefined as long as most of the window is still allowed. */
+  /** @returns the credit to send; undefined while the server still has credit for most of the window. */
   next(receivedBytes: number, replyBytes: number, windowBytes: number): Uint8Array | undefined {
     const count = Math.min(receivedBytes + windowBytes, replyBytes) - this.#allowedBytes;
     if (count <= 0 || this.#allowedBytes - receivedBytes > 0.75 * windowBytes) return undefined;
@@ -38,7 +38,10 @@ export class CreditCounter {
   }
 }
 
-/** Writes a reply as fast as the credits allow. @param windowBytes that of the request; 0 for no limit. */
+/**
+ * Writes a reply as fast as the credits allow.
+ * @param windowBytes the window specified in the request; 0 for no limit.
+ */
 export async function writeWithCredits(
   conn: Connection,
   reply: Uint8Array,

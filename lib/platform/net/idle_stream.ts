@@ -46,8 +46,8 @@ export class KeepableConnection implements ExchangeStream, IdleStream {
   close(): void {
     if (this.#sink === undefined) return;
     this.drop();
-    // The system has the byte before this call returns. So the connection can be closed, and the process can end, without
-    // waiting for the promise. It rejects if the peer has already closed the connection.
+    // The byte reaches the kernel before this call returns, so it is safe to close the connection or exit without
+    // awaiting the promise. The promise rejects if the peer has already closed the connection.
     this.#conn.write(GOODBYE).catch(() => {});
     closeQuietly(this.#conn);
   }

@@ -6,14 +6,14 @@ import { ReceiveBuffer } from "../process/c_sockets.ts";
 import type { GossipOptions } from "../platform.ts";
 
 /**
- * The wanted size of the receive buffer, as in HashiCorp's agents. It has room for about 5000 small packets. Linux's
- * usual buffer has room for 256, and a mass start or the responses to a query can be more.
+ * The desired receive buffer size, the same as in HashiCorp's agents. It holds about 5000 small packets. Linux's
+ * default buffer holds 256, which a mass startup or the responses to a query can exceed.
  */
 const BUFFER_BYTES = 2 * 1024 * 1024;
 /** The watch reads the number of lost packets after this many received packets. */
 const PACKETS_PER_CHECK = 256;
 
-/** Reports the first packets that a small receive buffer has lost. */
+/** Reports the first time that packets are dropped because the receive buffer is too small. */
 export class LossWatch {
   readonly #onLost: NonNullable<GossipOptions["onPacketsLost"]>;
   readonly #bufferBytes: number;

@@ -8,7 +8,7 @@
 
 /** The write in progress on one connection. Each connection has at most one. */
 export class PendingWrite {
-  /** Resolves when the system has ended the last write. */
+  /** Resolves when the last write has completed or failed in the OS. */
   ended: Promise<unknown> = Promise.resolve();
   #interrupt: () => void = () => {};
 

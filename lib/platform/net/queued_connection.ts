@@ -6,8 +6,8 @@ import type { Connection, TcpConnection } from "./sockets.ts";
 import { addressOf, closeQuietly } from "./stream_io.ts";
 
 /**
- * The first size and the maximum size of the read buffer. Most clients send little. The size doubles when a read fills
- * the buffer, and returns to the first size after two short reads. One short read can be the end of a large request.
+ * The initial and maximum sizes of the read buffer. Most clients send little data. The buffer doubles when a read fills
+ * it, and returns to its initial size after two short reads, since one may just be the end of a large request.
  */
 const READ_BYTES_FIRST = 4 * 1024;
 const READ_BYTES_MAX = 64 * 1024;
@@ -21,7 +21,7 @@ export class QueuedConnection implements StreamConnection {
   #readBuffer = new Uint8Array(READ_BYTES_FIRST);
   #lastReadBytes = 0;
   #writing = false;
-  /** Resolves when the system has ended the last write. That can be long after the close: see pending_writes.ts. */
+  /** Resolves when the OS is done with the last write, which can be long after closing: see pending_writes.ts. */
   #written: Promise<void> = Promise.resolve();
   /** Exists only while somebody waits for it, which is rare. */
   #drained: Promise<void> | undefined = undefined;
@@ -116,7 +116,7 @@ export class QueuedConnection implements StreamConnection {
 
   async #writeAll(): Promise<void> {
     this.#writing = true;
-    // Let the caller continue first. So the bytes that it adds now need one system call for each block of the queue.
+    // Yield to the caller first, so that its writes are batched into one system call per block of the queue.
     await undefined;
     try {
       while (this.#queue.length > 0 && !this.#broken) {

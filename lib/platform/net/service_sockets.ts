@@ -52,7 +52,7 @@ export interface ServiceSockets {
     close(): void;
   };
   /**
-   * Call it before the work for each request of a stream. Datagrams need no call.
+   * Call this before handling each request on a stream. It is not needed for datagrams.
    * @returns a promise if requests have delayed other work, such as gossip. Wait for it, and call again.
    */
   overdueYield(): Promise<void> | undefined;

@@ -9,7 +9,7 @@ import { closeQuietly } from "./stream_io.ts";
 
 const MAPPED = "::ffff:";
 
-/** Like a socket for both families, the pair takes IPv4 targets in the form `::ffff:10.0.0.5`. */
+/** Like a dual-stack socket, the pair takes IPv4 targets in the form `::ffff:10.0.0.5`. */
 export function pairDatagrams(v6: DatagramSocket, v4: DatagramSocket): DatagramSocket {
   return {
     receive(onPacket, onFailed) {
@@ -27,7 +27,7 @@ export function pairDatagrams(v6: DatagramSocket, v4: DatagramSocket): DatagramS
   };
 }
 
-/** `Promise.race` would keep memory for each connection for as long as the other family has none. */
+/** Avoids `Promise.race`, which would retain memory for every connection until the other listener accepts one. */
 export function pairListeners(...listeners: readonly [TcpListener, TcpListener]): TcpListener {
   const idle = [...listeners];
   /** At most one entry for each listener. */

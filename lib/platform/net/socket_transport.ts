@@ -54,7 +54,7 @@ export class SocketTransport implements GossipTransport {
     this.#client = new ExchangeClient({ clock, faults, budget: this.outboundBudget, connect });
   }
 
-  /** Closes the sockets at which the transport listens, and takes others. Exchanges that it has opened continue. */
+  /** Closes the listening sockets and switches to new ones. Outbound exchanges are not affected. */
   protected replaceSockets(bound: Address, { listener, datagrams, reach }: GossipSockets): void {
     this.#udp.close();
     this.#server.close();

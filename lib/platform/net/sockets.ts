@@ -13,7 +13,7 @@ export interface SocketAddress {
 export interface Connection {
   /** Reads at least one byte into `buffer`. @returns the number of bytes; null at the end of the stream. */
   read(buffer: Uint8Array): Promise<number | null>;
-  /** Writes some of `bytes`, which must not change until then. @returns the number of written bytes. */
+  /** Writes some of `bytes`, which must not change until the promise settles. @returns the number of written bytes. */
   write(bytes: Uint8Array): Promise<number>;
   /** Closes the connection at once. Reads and writes in progress fail. */
   close(): void;
@@ -37,7 +37,7 @@ export interface TcpListener {
 export interface DatagramSocket {
   /**
    * Receives datagrams until the socket is closed.
-   * @param onPacket `bytes` is valid only during the call. An error that it throws is reported, and ends nothing.
+   * @param onPacket `bytes` is valid only during the call. If it throws, the error is reported and receiving continues.
    * @param onFailed called for each failed receive.
    */
   receive(onPacket: (bytes: Uint8Array, from: SocketAddress) => void, onFailed: () => void): void;
@@ -59,7 +59,7 @@ export type Connect = (to: { host: string; port: number }, signal: AbortSignal) 
 /** As in Go, each of these two addresses means all IPv4 and all IPv6 addresses of this host. */
 export const WILDCARD_V4 = "0.0.0.0";
 export const WILDCARD_V6 = "::";
-/** `0.0.0.0` as an IPv6 address. Binding it fails with EINVAL where a socket at `::` gets no IPv4. */
+/** `0.0.0.0` as an IPv6 address. Binding it fails with EINVAL where a socket bound to `::` is IPv6-only. */
 export const WILDCARD_MAPPED = "::ffff:0.0.0.0";
 /** Maximum number of attempts to find a port that is free for both TCP and UDP, when the system chooses the port. */
 export const PORT_TRIES = 16;

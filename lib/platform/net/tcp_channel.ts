@@ -43,7 +43,7 @@ export class TcpChannel implements Channel {
       try {
         return await stream.exchange(request, flow);
       } catch (error) {
-        // The server can close an idle connection while the request is on its way. Then a new connection repeats it.
+        // The server may close an idle connection while the request is in flight. If so, retry on a new connection.
         if (stream.hasPartialReply || this.#closed.signal.aborted) throw error;
       }
     }
@@ -77,7 +77,7 @@ class ReplyStream {
   readonly #to: Address;
   readonly #share: StreamShare;
   #pending: Pending | undefined = undefined;
-  /** The last write. Writes take turns, and never reject. */
+  /** The last write. Writes are serialized and never reject. */
   #written: Promise<void> = Promise.resolve();
 
   constructor(conn: TcpConnection, to: Address, newFrameReader: () => FrameReader, budget: StreamBudget) {

@@ -13,16 +13,16 @@ import type { ClientStream, TlsOptions } from "./client_stream.ts";
 import { listenStream } from "./deno_stream.ts";
 
 const LOOPBACK = "127.0.0.1";
-/** After the end of the connection, the TLS socket has this time to report a better reason. */
+/** How long to wait after the connection closes for the TLS socket to report a more specific error. */
 const ERROR_WAIT_MS = 100;
 const SELF_SIGNED_ADVICE = ". Make the certificate with CA:FALSE, or sign it with a separate authority";
 
 /**
  * See `Platform.startTls`.
  *
- * Deno 2.4 cannot close a socket during its handshake. So each check of a frozen server would keep a file descriptor for
- * ever. The handshake does end when the other side closes. Therefore the TLS socket connects to this process, which passes
- * the bytes on to `connection`.
+ * Deno 2.4 cannot close a socket during the TLS handshake, so every health check of a frozen server would leak a file
+ * descriptor. The handshake does end when the other side closes. The TLS socket therefore connects to this process,
+ * which relays the bytes to `connection`.
  */
 export async function startTls(connection: StreamConnection, options: TlsOptions): Promise<ClientStream> {
   const { host, skipsVerify, authorities } = options;
@@ -34,7 +34,7 @@ export async function startTls(connection: StreamConnection, options: TlsOptions
   const socket = connectTls({
     socket: plain.on("error", () => {}),
     host,
-    // RFC 6066 allows no IP address as the name of a server.
+    // RFC 6066 does not allow an IP address as the server name (SNI).
     ...(parseIp(host) === undefined && { servername: host }),
     rejectUnauthorized: !skipsVerify,
     ...(authorities && { ca: authorities }),
@@ -52,7 +52,7 @@ export async function startTls(connection: StreamConnection, options: TlsOptions
     close();
     fail(cause);
   });
-  // Unlike the socket's own iterator, this one gives out the bytes that have arrived before an error. Many servers close
+  // Unlike the socket's own iterator, this one yields the bytes that arrived before an error. Many servers close
   // without TLS's close_notify, which is an error in Deno 2.4.
   const chunks = on(socket, "data");
   for (const event of ["end", "close"]) socket.on(event, () => socket.emit("data", null));
@@ -70,7 +70,7 @@ function fail(cause: unknown): never {
 }
 
 /**
- * Connects a client of `listener` with `connection`. When one of them ends, all is closed.
+ * Relays data between a client of `listener` and `connection`. When either side ends, closes both.
  * @param remote the address of that client. Every user of this host can connect to the listener, too.
  */
 async function relay(listener: StreamListener, remote: string, connection: StreamConnection): Promise<void> {

@@ -27,7 +27,7 @@ function acceptUntilClosed(path: string, listener: Deno.UnixListener): StreamLis
   let isClosed = false;
   const close = () => {
     // Remove the file before closing the listener. Once the listener is closed, another agent can create its own file
-    // at this path, and this agent would remove that file. Somebody can also have replaced the file earlier.
+    // at this path, and this agent would remove that file. The file may also have been replaced already.
     if (!isClosed && identityOf(path) === created) removeNow(path);
     isClosed = true;
     streams.close();
@@ -57,18 +57,21 @@ function bindWithMode(path: string, mode: number): Deno.UnixListener {
   }
 }
 
-/** Tells a socket file from a later file with the same name. Undefined if there is none. */
+/** Distinguishes a socket file from a later file with the same name. Undefined if there is none. */
 function identityOf(path: string): string | undefined {
   const info = attempt(() => Deno.lstatSync(path));
   return info?.isSocket ? `${info.dev}:${info.ino}` : undefined;
 }
 
-/** Removes a file or an empty directory, if it can. Unlike the files of the agent, a socket must be gone at once. */
+/**
+ * Removes a file or an empty directory, ignoring errors. Synchronous because a socket, unlike the agent's other files,
+ * must be gone immediately.
+ */
 function removeNow(path: string): void {
   attempt(() => Deno.removeSync(path));
 }
 
-/** True if `path` must not be replaced: a process listens on the socket, or the file is no socket. */
+/** True if `path` must not be replaced: a process listens on the socket, or the file is not a socket. */
 async function isInUse(path: string): Promise<boolean> {
   try {
     closeQuietly(await Deno.connect({ transport: "unix", path }));

@@ -23,7 +23,7 @@ import { connectTcp } from "./node_connection.ts";
 import { bindDatagrams, datagramSocket } from "./node_datagrams.ts";
 import { NodeListener } from "./node_listener.ts";
 
-/** The maximum number of streams in each direction. The program around this member needs open files, too. */
+/** The maximum number of streams in each direction. The host application needs file descriptors too. */
 const STREAMS_MAX = 256;
 
 /** The TCP sockets of a runtime. */
@@ -64,7 +64,7 @@ export async function bindGossip(
 }
 
 /**
- * Binds the UDP socket for a listener, and the IPv4 sockets if those at `::` get no IPv4.
+ * Binds the UDP socket for a listener, plus separate IPv4 sockets if the ones bound to `::` are IPv6-only.
  * @throws {ListenError} after it has closed all sockets, including the listener.
  */
 async function completeSockets(
@@ -119,7 +119,7 @@ interface BoundListener extends Pick<GossipSockets, "reach"> {
 async function bindListener(wanted: Address, tcp: Tcp): Promise<BoundListener> {
   const { host, port, isIpv6 } = wanted;
   if (host === WILDCARD_V4 || host === WILDCARD_V6) {
-    // This fails for example if the system has no IPv6. Then only the address that the user gave is left.
+    // This can fail, for example if the system has no IPv6. In that case, fall back to the address that the user gave.
     const listener = await tcp.listen(WILDCARD_V6, port).catch(() => undefined);
     if (listener !== undefined) return { listener, boundHost: WILDCARD_V6, reach: "dual" };
   }

@@ -3,12 +3,9 @@ import { connect as connectSocket, type NetConnectOpts, type Socket } from "node
 import type { Connect, SocketAddress, TcpConnection } from "../net/sockets.ts";
 import { systemError } from "./system_error.ts";
 
-/**
- * A connection that gives bytes only when it is asked for them. Node.js reads ahead: at most its `highWaterMark` (16 or
- * 64 KiB) and one block of 64 KiB.
- */
+/** A pull-based connection. Node.js reads ahead: at most its `highWaterMark` (16 or 64 KiB) and one block of 64 KiB. */
 export class NodeConnection implements TcpConnection {
-  // A closed socket does not know its addresses any more.
+  // Stored here because a closed socket no longer reports its addresses.
   readonly localAddr: SocketAddress;
   readonly remoteAddr: SocketAddress;
   readonly #socket: Socket;
@@ -32,7 +29,7 @@ export class NodeConnection implements TcpConnection {
 
   async read(buffer: Uint8Array): Promise<number | null> {
     for (;;) {
-      // If nothing is there, this call lets the socket notice the end of the stream.
+      // If no data is buffered, this call lets the socket notice the end of the stream.
       const chunk: Uint8Array | null = this.#socket.read(
         Math.min(buffer.length, this.#socket.readableLength),
       );

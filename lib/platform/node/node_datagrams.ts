@@ -7,7 +7,7 @@ import type { DatagramSocket } from "../net/sockets.ts";
 import { socketAddress } from "./node_connection.ts";
 import { systemError } from "./system_error.ts";
 
-/** The wanted size of the receive buffer, as in lib/platform/net/loss_watch.ts. Node.js does not tell lost packets. */
+/** The desired receive buffer size, as in lib/platform/net/loss_watch.ts. Node.js does not report dropped packets. */
 const BUFFER_BYTES = 2 * 1024 * 1024;
 
 /** Binds a UDP socket. Rejects with the system's error. */
@@ -24,10 +24,10 @@ export function bindDatagrams(host: string, port: number): Promise<Socket> {
       if (!isBound) socket.close();
       reject(systemError(error));
     });
-    // `exclusive`: the processes of node:cluster would share one socket.
+    // Without `exclusive`, node:cluster workers would share one socket.
     socket.bind({ address: host, port, exclusive: true }, () => {
       isBound = true;
-      // Deno would then allocate this size for each packet, which takes 0.6 ms.
+      // Skip this on Deno, which would allocate a buffer of this size for every packet, at 0.6 ms each.
       if (!("deno" in process.versions)) attempt(() => socket.setRecvBufferSize(BUFFER_BYTES));
       resolve(socket);
     });
@@ -39,7 +39,7 @@ export function datagramSocket(socket: Socket, faults: FaultHook): DatagramSocke
   return {
     receive(onPacket, onFailed) {
       socket.on("error", onFailed).on("message", ({ buffer, byteOffset, length }, { address, port }) => {
-        // The core copies bytes with slice(), which copies nothing if they are a Buffer.
+        // The core copies bytes with slice(), but on a Buffer, slice() returns a view instead of a copy.
         const bytes = new Uint8Array(buffer, byteOffset, length);
         try {
           onPacket(bytes, socketAddress(address, port));

@@ -22,7 +22,7 @@ export class NodeListener implements TcpListener {
     return new Promise((resolve, reject) => {
       // After the start, an error means that one connection could not be accepted.
       listener.#server.on("error", (error) => reject(systemError(error)));
-      // `exclusive`: the processes of node:cluster would share one socket.
+      // Without `exclusive`, node:cluster workers would share one socket.
       listener.#server.listen({ host, port, exclusive: true }, () => resolve(listener));
     });
   }
@@ -48,7 +48,7 @@ export class NodeListener implements TcpListener {
 
   #onConnection(socket: Socket): void {
     const { remoteAddress, remotePort } = socket;
-    // Without an address, the peer has reset the connection already, as a port scan does.
+    // A missing address means that the peer has already reset the connection, as port scanners do.
     if (remoteAddress === undefined || this.#isClosed || this.#waiting.length === WAITING_MAX) {
       return void socket.destroy();
     }

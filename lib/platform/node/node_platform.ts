@@ -17,7 +17,7 @@ import { connectTcp as connect, connectUnix } from "./node_connection.ts";
 import { nodeDisk } from "./node_disk.ts";
 import { interfaceAddresses, resolveHost, resolveService } from "./node_host.ts";
 
-/** One for the process, because it is never closed. */
+/** Shared by the whole process, because it is never closed. */
 const randomDevice: RandomDevice | undefined = attempt(() => {
   const device = openSync("/dev/urandom", "r");
   return { readSync: (bytes) => readSync(device, bytes) };

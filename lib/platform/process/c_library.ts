@@ -105,8 +105,8 @@ export function raiseOpenFilesLimit(): OpenFilesLimit | undefined {
 }
 
 /**
- * Counts the open files of the process, and reads their limit. Undefined if they cannot be read, also because no file
- * descriptor is left.
+ * Counts the open files of the process, and reads their limit. Undefined if they cannot be read, for example because no
+ * file descriptor is left.
  */
 export function readOpenFiles(): OpenFiles | undefined {
   return withLibrary(({ prlimit }) => {
@@ -138,7 +138,7 @@ export function utcOffsetSeconds(unixSeconds: number): number | undefined {
   });
 }
 
-/** False if a lock on this regular file is free. It does not wait, and does not keep the lock. */
+/** False if this regular file is not locked. Does not block, and does not keep the lock. */
 export function isFileLocked(path: string): boolean | undefined {
   return withLibrary(({ open, flock, close }) => {
     const descriptor = open(new TextEncoder().encode(`${path}\0`), O_RDONLY);
@@ -149,20 +149,20 @@ export function isFileLocked(path: string): boolean | undefined {
   });
 }
 
-/** Returns the C library's free memory to the system. By itself, it returns only that at the end of its heap. */
+/** Returns the C library's free memory to the OS. On its own, the library only releases the top of its heap. */
 export function trimHeap(): void {
   withLibrary(({ malloc_trim: trim }) => trim(0n));
 }
 
 /**
- * Makes all further threads share the memory that they free. By itself, the C library gives each thread an arena of its
- * own, which {@linkcode trimHeap} does not shrink. This changes the whole process, so a library must not call it.
+ * Makes all new threads share one malloc arena. By default, the C library gives each thread an arena of its own, which
+ * {@linkcode trimHeap} does not shrink. This changes the whole process, so a library must not call it.
  */
 export function shareOneArena(): void {
   withLibrary(({ mallopt }) => mallopt(M_ARENA_MAX, 1));
 }
 
-/** Makes a thread of Deno's pool wait until the process ends. */
+/** Blocks one thread in Deno's pool until the process exits. */
 export async function occupyThread(): Promise<void> {
   const library = openLibrary();
   // `pause` returns when its thread receives a signal.

@@ -16,13 +16,13 @@ const SO_MEMINFO = 55;
 const SOCK_DGRAM = 2;
 const SOCK_NONBLOCK = 0x800;
 const SOCK_CLOEXEC = 0x80000;
-/** The index of the number of lost packets in the values of SO_MEMINFO, and the number of these values. */
+/** The index of the drop counter in the SO_MEMINFO array, and the length of that array. */
 const MEMINFO_DROPS = 8;
 const MEMINFO_VALUES = 9;
 
 /** The size of the longest socket address: a port and an IPv6 address, with the fields around them. */
 const SOCKET_ADDRESS_BYTES = 28;
-/** The descriptor of a new socket is searched below this number. A new descriptor is the lowest one that is free. */
+/** The upper bound when searching for a new socket's descriptor. The OS always assigns the lowest free number. */
 const DESCRIPTORS_MAX = 1024;
 
 /** A UDP socket with one peer. Unlike Deno's sockets, it learns when the peer's host refuses a datagram. */
@@ -80,14 +80,14 @@ export class ReceiveBuffer {
   }
 
   /**
-   * Enlarges the buffer. The system cuts the size to its setting `net.core.rmem_max`.
+   * Enlarges the buffer. The system caps the size at `net.core.rmem_max`.
    * @returns the new size in bytes.
    */
   enlarge(bytes: number): number {
     const size = this.#read(SO_RCVBUF, 1)[0]! / 2;
     if (size >= bytes) return size;
     this.#library.symbols.setsockopt(this.#descriptor, SOL_SOCKET, SO_RCVBUF, Int32Array.of(bytes), 4);
-    // Linux doubles the size for its own data about each packet, and returns the doubled size.
+    // Linux doubles the size to allow for per-packet overhead, and returns the doubled size.
     return this.#read(SO_RCVBUF, 1)[0]! / 2;
   }
 
@@ -106,7 +106,7 @@ export class ReceiveBuffer {
   }
 }
 
-/** Reads a socket option that consists of `count` numbers. They are 0 if `descriptor` is no socket. */
+/** Reads a socket option that consists of `count` numbers. They are 0 if `descriptor` is not a socket. */
 function readOption(
   { getsockopt }: Library["symbols"],
   descriptor: number,
@@ -118,7 +118,7 @@ function readOption(
   return values;
 }
 
-/** Finds the descriptor of the UDP socket that is bound to an address. Deno does not tell it. */
+/** Finds the descriptor of the UDP socket that is bound to an address. Deno does not expose it. */
 function descriptorOf(
   { hostname, port }: Deno.NetAddr,
   symbols: Library["symbols"],

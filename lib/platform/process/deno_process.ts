@@ -24,8 +24,8 @@ const JOIN_OUTPUTS = "exec 2>&1; ";
 
 /**
  * Runs a script in a shell. The shell has its own session and process group, so Ctrl+C at the agent's terminal does not
- * end the script. The script can continue after the end of the agent. On Windows, it shares the agent's console, and ends
- * with the agent.
+ * stop the script. The script can outlive the agent. On Windows, it shares the agent's console, and ends with the
+ * agent.
  *
  * @returns the result, after the shell has ended and its output was read. Background processes of the script continue.
  * @throws {Error} with Go's text, when the shell cannot be started: `fork/exec /bin/sh: no such file or directory`.
@@ -69,8 +69,8 @@ function start(
   const common = { cwd: childDirectory(), stdin: "piped", stdout: "piped" } as const;
   try {
     if (Deno.build.os === "windows") {
-      // A detached `cmd` has no console. Each program that it starts would open one, and print there instead of to the pipe.
-      // It does not understand the escaped quotes of other programs. With /S, it only removes the outer pair.
+      // A detached `cmd` has no console. Each program that it starts would open one, and print there instead of to the
+      // pipe. Unlike other programs, `cmd` does not understand escaped quotes. With /S, it only strips the outer pair.
       const shell = { args: ["/S", "/C", `"${script}"`], windowsRawArguments: true };
       return new Deno.Command("cmd", { ...common, ...shell, env: { ...env }, stderr: "piped" }).spawn();
     }
@@ -101,7 +101,7 @@ function splitEnvironment(
       continue;
     }
     const octal = Array.from(encodeText(value), (byte) => `\\${byte.toString(8).padStart(3, "0")}`).join("");
-    // `$(...)` removes newlines at the end of a text. The `x` after the newlines prevents this.
+    // `$(...)` strips trailing newlines. Appending an `x` preserves them.
     exports += `${name}=$(printf '${octal}x'); ${name}=\${${name}%x}; export ${name}; `;
   }
   return { plain, exports };

@@ -11,9 +11,9 @@ import type { SocketLimits } from "../platform.ts";
  * watch, and the pipes of the handlers that run at the same time.
  */
 const OWN_FILES = 96;
-/** These files are kept for gossip streams before the clients get a share. */
+/** File descriptors reserved for gossip streams before the clients get their share. */
 const GOSSIP_FILES_MIN = 64;
-/** The shares of HTTP clients and RPC clients in the other files. Gossip streams get all that the clients do not use. */
+/** The fractions of the remaining descriptors that go to HTTP and RPC clients. Gossip streams get the rest. */
 const HTTP_SHARE = 1 / 8;
 const RPC_SHARE = 3 / 4;
 
@@ -40,8 +40,8 @@ export async function raiseOpenFiles(): Promise<number> {
 }
 
 /**
- * A shell command that gives a child process the limit with which this process was started. Programs that use the
- * system call `select` need a low limit. Empty if the limit was not raised.
+ * A shell command that restores the original open file limit for a child process. Programs that use `select` need a low
+ * limit. Empty if the limit was not raised.
  */
 export function restoreOpenFiles(): string {
   return childFiles === undefined ? "" : `ulimit -S -n ${childFiles}; `;
@@ -57,7 +57,7 @@ async function shellLimit(): Promise<number> {
   }
 }
 
-/** Shares `openFiles` files among all kinds of sockets. */
+/** Divides `openFiles` file descriptors among the different kinds of socket. */
 export function shareFiles(openFiles: number): SocketLimits {
   const sockets = openFiles - Math.min(OWN_FILES, openFiles / 2);
   const spare = sockets - Math.min(GOSSIP_FILES_MIN, sockets / 2);

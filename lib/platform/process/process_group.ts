@@ -4,7 +4,7 @@ import { pause } from "../waiting.ts";
 
 /** The time between SIGTERM and SIGKILL. */
 const KILL_PAUSE_MS = 5_000;
-/** The time between two checks whether the process group still exists. */
+/** How often to check whether the process group still exists. */
 const CHECK_MS = 50;
 
 /**
@@ -17,8 +17,8 @@ const CHECK_MS = 50;
 export async function endProcessGroup(leader: number): Promise<void> {
   if (Deno.build.os === "windows") return await endTree(leader);
   if (!signalGroup(leader, "SIGTERM")) return;
-  // Check often whether the process group still exists. After its end, the system can give its ID to another group,
-  // which must not receive SIGKILL.
+  // Poll frequently. Once the group has exited, the OS may reuse its ID for another group, which must not receive
+  // SIGKILL.
   for (let waitedMs = 0; waitedMs < KILL_PAUSE_MS; waitedMs += CHECK_MS) {
     await pause(CHECK_MS);
     if (!signalGroup(leader, 0)) return;

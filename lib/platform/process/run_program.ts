@@ -8,7 +8,7 @@ import { signalAlarm } from "../alarms.ts";
 import type { Ui } from "../platform.ts";
 import { keepIgnoredSignals } from "./ignored_signals.ts";
 
-/** Short commands end before this time. The threads that have written the first output still exist then. */
+/** Short commands exit within this time, and the threads that wrote the first output are still alive when it is up. */
 const LONG_RUN_MS = 2_000;
 
 /**

@@ -2,10 +2,10 @@
 import { systemErrorText } from "../go_errors.ts";
 import { pause, within } from "../waiting.ts";
 
-/** The capacity of a pipe. Many scripts do not read their input. That is no error if the input fits into the pipe. */
+/** The capacity of a pipe. Many scripts do not read their input. That is not an error if the input fits into the pipe. */
 const PIPE_BYTES = 65_536;
 
-/** The time after the end of a script in which its background processes can still read the input. */
+/** How long a script's background processes can still read its input after the script has exited. */
 const INPUT_GRACE_MS = 50;
 
 /** Writes the whole standard input of a script. */
@@ -52,7 +52,7 @@ const GRACE_STEP_MS = 10;
  * or two file descriptors.
  */
 const LINGERING_OUTPUTS_MAX = 64;
-/** The outputs that linger, in the order of their last data: the quietest is the first. */
+/** The lingering outputs, least recently active first. */
 const lingering = new Set<ScriptOutput>();
 
 /**
@@ -115,8 +115,8 @@ export class ScriptOutput {
 }
 
 /**
- * Finds the script with the most lingering outputs, and closes the one that has been quiet for the longest time. So a script
- * that starts a daemon at each run harms no other script.
+ * Finds the script with the most lingering outputs, and closes the one that has been quiet for the longest time. This
+ * way, a script that starts a daemon on every run does not affect other scripts.
  * @returns the script.
  */
 function closeQuietest(): string {

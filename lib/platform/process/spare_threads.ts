@@ -8,19 +8,20 @@
 import { signalAlarm } from "../alarms.ts";
 import { occupyThread } from "./c_library.ts";
 
-/** Less than half of the time after which an idle thread ends. */
+/** Less than half the idle timeout of a pool thread. */
 const ERRAND_MS = 4_000;
 
 /**
- * Keeps two threads in the pool until the process ends. One gets an errand every few seconds, so it stays and can work.
- * The other one never becomes idle, so the pool is not empty even after the process was paused for a long time.
+ * Keeps two threads in the pool until the process exits. One gets a trivial task every few seconds, so it stays alive
+ * and available for work. The other never goes idle, so the pool is not empty even after the process was paused for a
+ * long time.
  */
 export function keepThreads(): void {
   void occupyThread();
   signalAlarm(runErrand, ERRAND_MS);
 }
 
-/** Gives the pool a task, even if the previous one still waits. Deno tries to start a thread only for a new task. */
+/** Gives the pool a task, even if the previous one is still queued. Deno tries to start a thread only for a new task. */
 function runErrand(): void {
   Deno.lstat("/dev/null").catch(() => {});
   signalAlarm(runErrand, ERRAND_MS);

@@ -43,7 +43,8 @@ export async function readInputLine(input: Pick<typeof Deno.stdin, "read"> = Den
 }
 
 /**
- * Reads standard input until `isWhole` accepts the text so far, or to its end. A pipe from SSH can stay open for long.
+ * Reads standard input until `isWhole` accepts the text so far, or until EOF. A pipe from SSH can stay open for a long
+ * time.
  * @throws {Error} when the input is too long.
  */
 export async function readInputUntil(

@@ -8,7 +8,7 @@ import { encodeText } from "../../base/byte_text.ts";
 export interface Output {
   /** Writes a text. Never throws. */
   write(text: string): void;
-  /** True if the output has no reader any more. An output without a reader discards all texts. */
+  /** True once the reader is gone. From then on, all text is discarded. */
   readonly ended: boolean;
 }
 
@@ -25,7 +25,7 @@ const FULL_PAUSE_MS = 2;
 
 const NEWLINE = Uint8Array.of(0x0a);
 
-/** An output. Its method `write` returns only when the whole text is written, even if the reader is slow. */
+/** An output whose `write` method blocks until the whole text is written, even if the reader is slow. */
 export class DirectOutput implements Output {
   readonly #writer: SyncWriter;
   ended = false;

@@ -65,7 +65,7 @@ export class QueuedOutput implements Output {
     this.#writing ??= this.#drain();
   }
 
-  /** For how long the present write has lasted, in milliseconds; 0 without one. */
+  /** How long the current write has been running, in milliseconds; 0 if there is none. */
   get waitingMs(): number {
     return this.#beganMs === undefined ? 0 : performance.now() - this.#beganMs;
   }

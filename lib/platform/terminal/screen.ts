@@ -1,6 +1,6 @@
 /** Manages the terminal's alternate screen for commands that have a full-screen display. */
 
-/** Control characters that open the screen, hide the cursor, and cut off long lines instead of breaking them. */
+/** Escape sequences that switch to the alternate screen, hide the cursor and turn off line wrapping. */
 const OPEN = "\x1b[?1049h\x1b[?25l\x1b[?7l";
 const CLOSE = "\x1b[?7h\x1b[?25h\x1b[?1049l";
 

@@ -15,7 +15,7 @@ export interface Ui {
   queueOut(): void;
   /** Waits until the queue is written, at most for a second. */
   flush(): Promise<void>;
-  /** For how long the present write of the queue has lasted, in milliseconds; 0 or undefined without one. */
+  /** How long the current queued write has been running, in milliseconds; 0 or undefined if there is none. */
   readonly waitingMs?: number;
   /** True if standard output had a reader at the last write. */
   readonly isOpen: boolean;
@@ -26,9 +26,9 @@ export interface Ui {
   /** The current size of the terminal; undefined if standard output is not a terminal. */
   readonly size: TerminalSize | undefined;
   /**
-   * Opens a second screen of the terminal, without a cursor, on which a command draws while it runs. Ends lines at the
-   * right edge. {@linkcode err} closes the screen.
-   * @param onInput receives what the user types, at once and without showing it. Ctrl-C is U+0003. Receives null when the
+   * Switches to the terminal's alternate screen, on which a command draws while it runs. Hides the cursor, and clips
+   * long lines instead of wrapping them. {@linkcode err} closes the screen.
+   * @param onInput receives what the user types, unbuffered and without echo. Ctrl-C is U+0003. Receives null when the
    *   terminal is closed. Never called if standard input is not a terminal.
    * @returns a function that restores the terminal. Idempotent.
    */
