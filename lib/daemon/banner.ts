@@ -5,7 +5,7 @@
 import { hostPortText } from "../agent/config/address_choice.ts";
 import type { AgentConfig } from "../agent/config/agent_config.ts";
 
-/** The width of a label with its colon, in characters. Shorter labels get spaces before them. */
+/** The width of a label with its colon, in characters. Shorter labels are right-aligned. */
 const LABEL_WIDTH = 28;
 
 /** Returns all lines of the banner. The line `Advertise addr` is not aligned. HashiCorp's agent does the same. */

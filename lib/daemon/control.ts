@@ -15,8 +15,8 @@ import type { AgentProcess } from "./listeners.ts";
 /** The time limit for a graceful leave. After this time, the agent exits even if it has not left. */
 const GRACEFUL_TIMEOUT_MS = 3_000;
 /**
- * SIGINT and SIGTERM wait this long for the reload of an earlier SIGHUP, which can change whether the agent leaves. A
- * reload that takes longer waits for a disk, for DNS or for gossip.
+ * How long SIGINT and SIGTERM wait for a reload triggered by an earlier SIGHUP, since it may change whether the agent
+ * leaves. A reload that takes longer is waiting for a disk, DNS or gossip.
  */
 const RELOAD_WAIT_MS = 1_000;
 
@@ -33,7 +33,7 @@ export class AgentControl {
   readonly #end = Promise.withResolvers<number>();
   readonly #started = Promise.withResolvers<void>();
   readonly #reloader: Reloader;
-  /** The reload of the last SIGHUP. Undefined before the first SIGHUP, and when the agent is ending. */
+  /** The reload triggered by the latest SIGHUP. Undefined before the first SIGHUP, and during shutdown. */
   #lastReload: Promise<unknown> | undefined;
 
   constructor(process: AgentProcess) {
@@ -42,7 +42,7 @@ export class AgentControl {
     process.agent.reload = () => this.#reloader.reload();
   }
 
-  /** The settings of the start, or of the last reload that was applied. */
+  /** The settings from startup, or from the last successful reload. */
   get settings(): AgentSettings {
     return this.#reloader.settings;
   }
@@ -55,7 +55,7 @@ export class AgentControl {
   /** Handles signals until the agent must exit. @returns the exit code. */
   async run(signals: SignalWatch): Promise<number> {
     this.#started.resolve();
-    // The first call of `signals.next()` ends the start, so it does not wait for the socket.
+    // Don't await the socket here: startup is not over until the first call to `signals.next()`.
     const socket = serveReloads(this.#process);
     const endDiagnoses = diagnoseRegularly(this.#process);
     try {
@@ -69,8 +69,8 @@ export class AgentControl {
 
   async #handle(signals: SignalWatch): Promise<number> {
     const { agent, platform: { clock }, service } = this.#process;
-    // If another node takes the agent's name, the agent ends. The exit code 1 makes the service manager start the agent
-    // again. By then, the host may have a new name.
+    // The agent exits if another node takes its name. Exit code 1 makes the service manager restart the agent. By then,
+    // the host may have a new name.
     void agent.finished.then(() => this.end(service.isPresent && agent.hasLostName ? 1 : 0));
     for (;;) {
       const cause = await Promise.race([signals.next(), this.#end.promise]);

@@ -12,8 +12,8 @@ const REST_CPU_MS = 80;
  */
 const GROWTH_BYTES_MIN = 2 * 1024 * 1024;
 /**
- * Ordinary collections leave V8's heap with many half-empty pages. When they have left this much more than the first one
- * or the last thorough one, a thorough one follows. After 200 rollouts, it returns about 15 MiB.
+ * Regular collections leave many half-empty pages in V8's heap. A thorough collection runs once a regular one leaves
+ * this much more memory in use than the baseline (`#compactBytes`). After 200 rollouts, it frees about 15 MiB.
  */
 const RESIDUE_BYTES_MAX = 8 * 1024 * 1024;
 /**
@@ -40,15 +40,15 @@ export class IdleCollector {
   readonly #isBusy: () => boolean;
   readonly #timer: Timer = new Timer(() => this.#onTimer());
   #cpuMs = 0;
-  /** The lowest memory of the process since the last requested collection. The first one frees the garbage of the start. */
+  /** The lowest memory usage since the last requested collection. Starts at 0, so that startup garbage is collected. */
   #keptBytes = 0;
   /** The lowest memory after a collection, since the last thorough one. */
   #compactBytes = Infinity;
 
   /**
    * Starts the timer.
-   * @param isBusy CPU time alone does not show that: an agent that is starved of it uses little too, and a collection
-   *   would pause that agent for seconds.
+   * @param isBusy is needed because low CPU usage does not prove that the agent is idle. A CPU-starved agent uses
+   *   little too, and a collection would pause that agent for seconds.
    */
   constructor(platform: CollectorPlatform, isBusy: () => boolean) {
     this.#platform = platform;
@@ -74,7 +74,7 @@ export class IdleCollector {
 
   #collectIfGrown(): void {
     const { residentBytes, usedBytes } = this.#platform.memoryUsage();
-    // The system takes back pages of the executable that are not in use. That must not hide the growth of the rest.
+    // The OS reclaims unused pages of the executable. Don't let that mask growth elsewhere.
     this.#keptBytes = Math.min(this.#keptBytes, residentBytes);
     if (residentBytes - this.#keptBytes < GROWTH_BYTES_MIN || usedBytes > HEAP_BYTES_MAX) return;
     this.#collect(false);

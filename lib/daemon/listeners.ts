@@ -62,7 +62,7 @@ export function reportProcess({ agent, logger, platform }: AgentProcess): void {
   platform.onStall((stalledMs) => {
     agent.reporter.onStall(stalledMs);
     agent.history.onStall(stalledMs);
-    // After this time, the other members can have declared this one failed.
+    // After this time, the other members may have declared this one failed.
     const { suspicionMult, probeIntervalMs } = agent.config.live;
     if (stalledMs >= suspicionMult * probeIntervalMs) agent.losses.signalGap();
     if (stalledMs < LOGGED_PAUSE_MS_MIN) return;
@@ -134,7 +134,7 @@ async function listenForRpc(
   return { listener, address: localAddress(host, listener.port) };
 }
 
-/** Writes the files by which commands find their token, and the address of a service. */
+/** Writes the files where commands look up their token and, if the agent runs as a service, its RPC address. */
 async function publish({ config, logger, platform, tokens }: AgentProcess, address: string): Promise<void> {
   await tokens?.publish(address);
   const fault = tokens && findGroupFault(config.tokenDir, platform.files);
@@ -186,7 +186,7 @@ export async function startDns(
   });
 }
 
-/** The sockets for DNS over TCP come from the share of RPC, so that an agent without DNS reserves none. */
+/** DNS over TCP takes its sockets from the RPC share, so that an agent without DNS reserves none. */
 async function dnsSockets({ config, platform }: AgentProcess): Promise<number> {
   return config.dnsAddr === "" ? 0 : Math.floor((await platform.socketLimits()).rpcClients / 4);
 }
@@ -233,12 +233,12 @@ export async function reportReady(
   service.ready();
 }
 
-/** A handler with `restarts` can be the cause of the end. Its exit code counts, so every agent waits this long for it. */
+/** A `restarts` handler may have caused the shutdown. Its exit code matters, so every agent waits this long for it. */
 const EXIT_CODE_MS = 5_000;
 
 /**
- * Waits until the running event handlers have ended, or until a SIGINT or SIGTERM. Waits only if the end of the agent
- * would also end the handlers. This happens under systemd, and in a container.
+ * Waits for running event handlers to finish, or for a SIGINT or SIGTERM, if the agent's exit would kill them. That is
+ * the case under systemd and in a container. Elsewhere, waits at most {@linkcode EXIT_CODE_MS}.
  */
 export async function waitForHandlers(
   { agent: { handlers }, platform, say, service }: AgentProcess,

@@ -7,7 +7,7 @@ import { LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { AgentProcess } from "./listeners.ts";
 
-/** The first diagnosis begins at most this long after the start. Earlier, it could see a join that is still running. */
+/** The maximum delay from startup to the first diagnosis. Without a delay, it could catch a join in progress. */
 const FIRST_MS_MAX = 60_000;
 
 /** Starts the diagnoses, if the agent has the option. @returns a function that ends them. */
@@ -16,7 +16,7 @@ export function diagnoseRegularly({ agent, config, logger, platform: { clock } }
   const timer = new Timer(() => {
     clock.arm(timer, diagnosisIntervalMs);
     if (agent.serf.state !== "alive") return;
-    // If the last diagnosis is still running, this call starts no other.
+    // If the last diagnosis is still running, this call does not start another.
     agent.diagnose(false).catch((error) => {
       if (timer.armed) logger.log(LogLevel.error, `agent: Scheduled diagnosis failed: ${faultText(error)}`);
     });

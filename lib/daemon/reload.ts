@@ -29,9 +29,9 @@ export async function checkReload(
 }
 
 /**
- * Refuses settings that would open the agent, or leave it without a configuration. Both happen by accident when a file is
- * missing for a moment, for example during a deployment.
- * @param applied the settings of the start, or of the last reload that was applied.
+ * Refuses settings that would leave the agent unprotected, or without a configuration. Both happen by accident when a
+ * file is missing for a moment, for example during a deployment.
+ * @param applied the settings from startup, or from the last successful reload.
  * @throws {ConfigError} with what would be lost.
  */
 export function checkLosses(applied: AgentSettings, next: AgentSettings): void {

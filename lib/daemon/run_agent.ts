@@ -56,7 +56,7 @@ export async function runAgent(
     output.say(`Caught signal: ${SIGNAL_TEXTS[signal]}`);
     return START_EXIT_CODES[signal];
   });
-  // A signal during the start ends the process, and with it all DNS queries and joins that still run.
+  // A signal during startup makes the process exit, which abandons any pending DNS queries and joins.
   return await Promise.race([earlyEnd, startAndRun(commandLine, platform, output, signals)]);
 }
 
@@ -77,7 +77,7 @@ async function startAndRun(
     output.format = requireLogFormat(settings.logFormat);
     const level = requireLogLevel(settings.logLevel);
     if (settings.enableSyslog) syslog = await Syslog.open(settings.syslogFacility, platform);
-    // It prints nothing until its gate is opened.
+    // The logger prints nothing until `openGate()` is called.
     logger = new AgentLogger(
       platform.clock,
       level,
@@ -157,7 +157,7 @@ async function serve(process: AgentProcess, signals: SignalWatch): Promise<numbe
     service.stopping();
     joins?.stop();
     mdns?.stop();
-    // Event handlers can still use the agent. So this wait, if it is necessary, comes before the agent's shutdown.
+    // Event handlers may still need the agent, so any wait for them comes before the shutdown.
     await waitForHandlers(process, signals);
     await process.tokens?.withdraw();
     http?.close();

@@ -28,12 +28,12 @@ export async function clusterVariables(
   return {
     SERF_CLUSTER: cluster,
     SERF_RPC_ADDR: await orExplainAsync("Error starting RPC listener", () => addressOf(rpcAddr, platform)),
-    // By this directory, a command knows that its token is inherited, and to which address it belongs.
+    // This directory tells a command that its token was inherited, and which address the token is for.
     ...tokenDir !== "" && { SERF_TOKEN_DIR: platform.files.absolutePath(tokenDir) },
   };
 }
 
-/** Checks run before the agent listens, so the address must follow from the configuration. */
+/** Health checks start before the RPC listener, so the address has to be derived from the configuration. */
 async function addressOf(rpcAddr: string, platform: Platform): Promise<string> {
   if (unixPath(rpcAddr) !== undefined) return comparableAddress(rpcAddr, platform);
   const { host, port } = await resolveListenAddress(rpcAddr, platform);

@@ -18,7 +18,7 @@ import { dial } from "../rpc/dial.ts";
 import { orExplainAsync } from "../support/config_error.ts";
 import { waitAtMost } from "../support/timing.ts";
 
-/** A stalled disk must not hold up the end of the agent. Tokens that stay are worthless. */
+/** A stalled disk must not delay the agent's exit. Any tokens left behind are no longer valid. */
 const REMOVAL_MS_MAX = 2_000;
 const TOKEN_BYTES = 32;
 const TOKEN_TEXT = new RegExp(`^${TOKEN_PREFIX}\\S*$`);
@@ -31,7 +31,7 @@ export class TokenDirectory {
   readonly #tokens: readonly (AccessToken & { readonly mode: number })[];
   #isPublished = false;
 
-  /** Provides the directory, and makes the agent accept the new tokens. @throws {ConfigError} */
+  /** Creates the directory if necessary, and makes the agent accept the new tokens. @throws {ConfigError} */
   static async open(
     { tokenDir, access }: Pick<AgentConfig, "tokenDir" | "access">,
     platform: Platform,
@@ -40,7 +40,7 @@ export class TokenDirectory {
     const directory = new TokenDirectory(path, platform);
     await orExplainAsync(FAILURE, async () => {
       await platform.files.ownDirectory(path, 0o755);
-      // Nobody has chosen a group if this is missing. That of the agent's user can have all users, as on macOS.
+      // If this directory is missing, nobody has chosen a group. The agent's own may include all users, as on macOS.
       await platform.files.ownDirectory(`${path}/${GROUP_DIRECTORY}`, 0o700);
       directory.#requireNoForeignFile();
       await directory.#requireNoOtherAgent();
@@ -55,7 +55,7 @@ export class TokenDirectory {
     this.#tokens = TOKEN_FILES.map((file) => ({ ...file, token: newToken(platform.random) }));
   }
 
-  /** Scripts get the token in `SERF_RPC_AUTH`, because HashiCorp's client finds no files. */
+  /** Scripts get the token in `SERF_RPC_AUTH`, because HashiCorp's client does not read the token files. */
   get scriptVariables(): Record<string, string> {
     const isSet = (name: string) => this.#platform.env(name) !== undefined;
     if (isSet("SERF_RPC_AUTH") || isSet("SERF_RPC_AUTH_FILE")) return {};
@@ -63,7 +63,7 @@ export class TokenDirectory {
   }
 
   /**
-   * Writes the files. Call this when the agent holds its RPC address, and before it answers there (local_login.ts).
+   * Writes the files. Call this after binding the RPC address, but before serving requests (local_login.ts).
    * @throws {ConfigError}
    */
   async publish(rpcAddress: string): Promise<void> {
@@ -82,12 +82,12 @@ export class TokenDirectory {
     this.#isPublished = true;
   }
 
-  /** Call this before the agent gives up its RPC address. Afterwards, the files can be those of the next agent. */
+  /** Call this before releasing the RPC address. After that, the files may belong to the next agent. */
   async withdraw(): Promise<void> {
     if (this.#isPublished) await waitAtMost(this.#platform.clock, this.#removeFiles(), REMOVAL_MS_MAX);
   }
 
-  /** The agent replaces these files. One with other content is the user's, such as a token for `tokens`. */
+  /** The agent overwrites these files. A file with unexpected content is the user's, such as a token for `tokens`. */
   #requireNoForeignFile(): void {
     const contents = [
       { name: ADDRESS_FILE, pattern: ADDRESS_TEXT },
@@ -102,7 +102,7 @@ export class TokenDirectory {
     }
   }
 
-  /** Without its files, nobody could control the other agent any more. */
+  /** If another agent's files were overwritten, nobody could control that agent anymore. */
   async #requireNoOtherAgent(): Promise<void> {
     const other = attempt(() => this.#platform.files.readText(`${this.#path}/${ADDRESS_FILE}`).trim());
     if (other === undefined) return;

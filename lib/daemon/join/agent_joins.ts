@@ -20,7 +20,7 @@ export class AgentJoins {
   readonly #address: AddressWatch | undefined;
 
   /**
-   * Call this after the join of `start_join`.
+   * Call this after joining the `start_join` addresses.
    * @param onGivenUp called when `retry_max_attempts` are used up.
    */
   constructor(process: AgentProcess, onGivenUp: () => void) {
@@ -88,7 +88,7 @@ export class AgentJoins {
   }
 }
 
-/** The agent moves to the address that it would choose at a new start. */
+/** The agent moves to the address that it would choose after a restart. */
 function movesOf({ agent, config, settings, platform }: AgentProcess): AddressMoves {
   if (isWildcard(config.bind.host)) {
     return { choose: choosePrivate, peers: () => knownPeers(agent.serf, config.retryJoin) };

@@ -17,15 +17,15 @@ import { Timer } from "../../base/timer_heap.ts";
 import { addressesIn } from "./printed_addresses.ts";
 
 const TIMEOUT_MS = 30_000;
-/** The maximum wait for a run. The system cannot end a process that waits for a broken disk or a lost NFS server. */
+/** How long to wait for a run. The OS cannot kill a process that is blocked on a broken disk or a lost NFS server. */
 const WAIT_MS = 40_000;
 /** The maximum length of the output, in characters. */
 const OUTPUT_MAX = 65_536;
-/** The end of standard error, in bytes. Its last line explains a failure. */
+/** How many trailing bytes of standard error to keep. Its last line explains a failure. */
 const ERROR_BYTES_MAX = 4_096;
 /** The maximum number of addresses of one run. A join contacts 8 at a time, each for up to 10 s. */
 const ADDRESSES_MAX = 256;
-/** The maximum number of lines that are remembered, because each is logged only once. */
+/** The maximum number of invalid lines to remember. They are remembered so that each is logged only once. */
 const BAD_LINES_MAX = 100;
 /** The maximum burst and average rate of log lines. A command can fail at each attempt for ever. */
 const LINES_BURST = 5;
@@ -52,8 +52,8 @@ export class JoinCommand {
   }
 
   /**
-   * Runs the command. If it is already running, waits for its end. A failure is logged, and the addresses that were
-   * printed before count.
+   * Runs the command. If it is already running, waits for it to finish. If it fails, logs the failure and uses the
+   * addresses that it had already printed.
    * @returns at least one address.
    * @throws {Error} if there is none, after {@linkcode WAIT_MS}, or after {@linkcode stop}. Reports for other hosts
    *   contain the message.

@@ -20,13 +20,13 @@ const GROUP_V6 = "ff02::fb";
 const POLL_INTERVAL_MS = 60_000;
 /** After a question, the agent accepts answers for this time. A busy host can need a second just to send it. */
 const ANSWER_WINDOW_MS = 3_000;
-/** The time without a new address after which the agent joins all found addresses in one call. */
+/** Once no new address has arrived for this long, the agent joins all discovered addresses in one call. */
 const QUIET_MS = 100;
 /** Rate limit for logging failed retries, which can go on for as long as the agent runs. */
 const LINES_BURST = 2;
 const LINES_PER_SECOND = 1 / 3_600;
 
-/** What {@linkcode Mdns} needs of the agent. Its option `discover` is not empty. */
+/** What {@linkcode Mdns} needs from the agent. The `discover` option must be set. */
 export interface DiscoveringAgent extends Pick<Agent, "contact" | "followJoin" | "logger"> {
   readonly serf: Pick<Agent["serf"], "memberlist" | "members" | "state">;
   readonly reporter: Pick<Agent["reporter"], "hasMet" | "onJoin">;
@@ -142,7 +142,7 @@ export class Mdns {
   }
 
   #onFound(endpoint: string, listed: ReadonlySet<string>): void {
-    // An IPv6 address has several spellings. Use the one of the member list.
+    // An IPv6 address has several spellings. Use the one that the member list uses.
     const address = String(literalJoinAddress(endpoint, PORT) ?? endpoint);
     if (!this.#addresses.onAnswer(address, listed.has(address))) return;
     this.#found.push(address);

@@ -10,11 +10,11 @@ import { formatGoDuration } from "../../base/go_duration.ts";
 import { type Clock, LogLevel } from "../../base/ports.ts";
 
 /**
- * Watches the attempts of the join loop until one succeeds, and asks for one after each `retry_interval`. Only the failures
- * of these are logged and counted, because the loop makes more attempts while the agent is alone.
+ * Watches the join loop's attempts until one succeeds, and requests an attempt every `retry_interval`. Failures are
+ * logged and counted only for the requested attempts, because the loop makes extra ones while the agent is alone.
  */
 export class RetryJoin {
-  /** When the next attempt counts, by the monotonic clock. Infinity during that attempt, and after the last one. */
+  /** When the next counted attempt is due, in monotonic time. Infinity during that attempt, and after the last one. */
   dueMs = -Infinity;
   readonly #agent: Agent;
   readonly #clock: Clock;

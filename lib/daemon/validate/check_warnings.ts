@@ -12,7 +12,7 @@ import type { FileFinding, Setting } from "./file_faults.ts";
 /** Matches common mistakes in a port: spaces, a host, a protocol, a leading zero, or a comma-separated list. */
 const NEARLY_A_PORT = /^\s*(?:[^\s:]*:)?0*([1-9]\d{1,4})(?:\/(?:tcp|udp)|(?:[,;] ?\d+)+)?\s*$/i;
 
-/** @param valid the result of all valid settings. */
+/** @param valid all valid settings, merged. */
 export function findCheckWarnings(
   settings: readonly Setting[],
   valid: AgentSettings,

@@ -64,7 +64,7 @@ export async function findCommandFaults(
 }
 
 /**
- * Logs the faults of the handlers' commands, because the first event can be months away.
+ * Logs problems with the handlers' commands now, because the first event may be months away.
  * @param tags this node's tags. Handlers that require other tags are not checked.
  */
 export async function warnOfHandlers(
@@ -101,7 +101,7 @@ function commandIn(value: unknown): string {
  */
 async function commandFaults(commands: readonly string[], platform: Shell): Promise<(string | undefined)[]> {
   const programs = commands.map((command) => programOf(command.trim()) ?? "");
-  // In `/opt/my\ scripts/x`, a backslash protects the space.
+  // In `/opt/my\ scripts/x`, a backslash escapes the space.
   const paths = programs.filter((program) => /^[^\\]*\/[^\\]*$/.test(program));
   const faults = await checkScripts([...new Set(paths)], platform);
   return commands.map((command, index) => filterFault(command) ?? faults.get(programs[index]!));

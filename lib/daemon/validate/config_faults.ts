@@ -60,7 +60,7 @@ export async function checkFiles(
   return { findings: findings.sort(order), files };
 }
 
-/** Like {@linkcode checkFiles}, but only for the first fault that prevents a start. It runs no other program. */
+/** Like {@linkcode checkFiles}, but returns only the first error that prevents startup. Runs no subprocesses. */
 export async function findFirstFault(
   paths: readonly string[],
   platform: Platform,
@@ -130,7 +130,7 @@ function withMemory(platform: Platform): Platform {
 
 /**
  * Describes why an agent does not start with these files, as `serf validate` does.
- * @param error the reason why the start failed. It can also be in the flags.
+ * @param error the reason why the start failed. The cause may also be a flag.
  * @returns one line for each fault.
  */
 export async function explainStartFailure(
@@ -138,7 +138,7 @@ export async function explainStartFailure(
   paths: readonly string[],
   platform: Platform,
 ): Promise<string[]> {
-  // A pipe with a configuration can be read only once.
+  // A configuration that comes from a pipe can be read only once.
   platform.files.refusePipes();
   const faults = (await checkFiles(paths, platform)).findings.filter(({ isWarning }) => isWarning !== true);
   if (faults.some(({ text }) => text.endsWith(NOT_REGULAR_TEXT))) return [error.message];

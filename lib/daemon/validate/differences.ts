@@ -89,7 +89,7 @@ function findMetricSinks(settings: readonly Setting[]): FileFinding[] {
   );
 }
 
-/** Does not ask whether this host has the address, because the files can be for another host. */
+/** Does not check whether this host has the address, because the files may be meant for another host. */
 function findAdvertisedPort(settings: readonly Setting[]): FileFinding[] {
   const advertise = lastOf(settings, "advertise");
   const port = attempt(() => parsePort(splitHostPort(`${lastOf(settings, "bind")?.value}`).port));
@@ -108,7 +108,7 @@ function warning({ file, line, key }: Setting, text: string, advice: string): Fi
   return [{ file, line, key, text, advice, isWarning: true }];
 }
 
-/** The setting that overrides the others of this option. */
+/** The last setting of an option, which overrides the earlier ones. */
 function lastOf(settings: readonly Setting[], field: Setting["field"]): Setting | undefined {
   return settings.findLast((setting) => setting.field === field);
 }

@@ -28,8 +28,8 @@ export interface FileFinding {
 }
 
 /**
- * An option and its value in a configuration file. The type of the value is correct. Each item of a list is a
- * separate setting, and an empty list is one.
+ * An option and its correctly typed value in a config file. Each list item is a separate setting, and an empty list
+ * counts as one setting.
  */
 export interface Setting {
   readonly file: string;

@@ -32,7 +32,7 @@ const SYSTEM_REASON =
   /: (?:no such (?:file or directory|network interface|host)|permission denied|is a directory)$/;
 
 /**
- * @param applied the settings of the start, or of the last reload.
+ * @param applied the settings from startup, or from the last reload.
  * @returns undefined if the configuration came through a pipe, so that nobody knows what the next start will read.
  */
 export async function tryNextStart(
@@ -78,7 +78,7 @@ function isAboutPipe(error: ConfigError): boolean {
   return cause !== undefined && (cause.reason === NOT_REGULAR_TEXT || DESCRIPTOR.test(cause.path));
 }
 
-/** These files are read synchronously. So another thread looks at them first, and waits if their disk does not answer. */
+/** These files are read synchronously, so access them from another thread first, to wait out a stalled disk. */
 export async function waitForDisks(
   { configFiles, tagsFile, keyringFile }: AgentSettings,
   files: Files,

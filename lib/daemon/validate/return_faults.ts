@@ -13,9 +13,9 @@ import type { Platform } from "../../platform/platform.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { unixPath } from "../../base/host_port.ts";
 
-/** The time for an address of `start_join` to answer. A diagnosis collects the result after 1.8 s. */
+/** How long a `start_join` address has to respond. A diagnosis collects the result after 1.8 s. */
 const JOIN_MS = 1_500;
-/** With more addresses, one of them is assumed to work. */
+/** If there are more addresses than this, at least one is assumed to work. */
 const JOINS_MAX = 8;
 /** A member that is away for longer is not merely rebooting. */
 const REBOOT_MS = 600_000;
@@ -37,7 +37,7 @@ interface Cipher {
 
 export async function findReturnFault(restart: Restart, platform: Platform): Promise<StartFault | undefined> {
   const { serf, atStart, next } = restart;
-  // For an agent that is alone, another key or label is probably the remedy.
+  // If the agent is alone, a changed key or label is probably the fix.
   if (serf.memberlist.aliveCount > 1) {
     if (!hasFittingKey(restart)) {
       return { kind: "key", text: "its configured key or encryption options do not match the cluster's" };

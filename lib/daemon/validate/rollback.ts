@@ -5,7 +5,7 @@ import { SRV_NAME } from "../../agent/resolver.ts";
 import { unixPath } from "../../base/host_port.ts";
 import type { Setting } from "./file_faults.ts";
 
-/** For each key or token, the key in a `*.json` file with which HashiCorp's agent has the same protection. */
+/** Maps each key or token option to the `*.json` key that gives HashiCorp's agent the same protection. */
 const PROTECTION: Readonly<Partial<Record<OptionField, string>>> = {
   encryptKey: "encrypt_key",
   encryptKeyFile: "encrypt_key",

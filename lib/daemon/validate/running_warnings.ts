@@ -10,8 +10,8 @@ import type { FileFinding } from "./file_faults.ts";
 import { waitForDisks } from "./next_start.ts";
 
 /**
- * @param applied the settings of the start, or of the last reload.
- * @returns nothing for a configuration with a fault. The trial of the next start reports that.
+ * @param applied the settings from startup, or from the last reload.
+ * @returns an empty list if the configuration is invalid, which `tryNextStart` reports.
  */
 export async function findRunningWarnings(
   { commandLine, platform }: Pick<AgentProcess, "commandLine" | "platform">,
@@ -29,7 +29,7 @@ export async function findRunningWarnings(
   }
 }
 
-/** Guests see the place. So it has the name of the option, but no key inside its value, such as the name of a tag. */
+/** Guests can see `place`, so it includes the option name but no nested keys, such as tag names. */
 function warningOf({ file, line, key, text, advice }: FileFinding): ConfigWarning {
   const option = OPTION_ENTRIES.map(([, { key }]) => key).find((name) => name === key?.split(/[.[]/)[0]);
   const place = `${file}${line === undefined ? "" : `:${line}`}${option === undefined ? "" : `: ${option}`}`;

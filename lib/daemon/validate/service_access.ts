@@ -9,7 +9,7 @@ import type { FileFinding, Setting } from "./file_faults.ts";
 
 /** The user of the service. */
 export const SERVICE_USER = "_serf";
-/** The directories of the service's files, also for a named cluster. */
+/** Matches the service's directories, including those of named clusters. */
 const DIRECTORIES = /^\/(?:etc|var\/lib)\/serf(?:@[^/]+)?\//;
 
 /** The options with a file that the agent reads. */

@@ -12,11 +12,11 @@ import { ConfigError, orExplainAsync } from "../../support/config_error.ts";
 import { readSettings, resolveConfig } from "../../agent/config/config_validate.ts";
 
 /**
- * True if the configuration itself has a fault, which no restart corrects. False if the agent may start later, for
- * example when a file, a network interface or a DNS server is there, or when another program has freed the port.
+ * True if the configuration itself is invalid, so that restarting won't help. False if the agent may be able to start
+ * later, for example once a file, network interface or DNS server is available, or another program frees the port.
  */
 export async function isFaulty(commandLine: CommandLine, platform: Platform): Promise<boolean> {
-  // On this host, every interface and every name exists.
+  // Pretend that every interface and every host name exists.
   const ready: Platform = {
     ...platform,
     hostname: () => "host",
@@ -25,21 +25,21 @@ export async function isFaulty(commandLine: CommandLine, platform: Platform): Pr
     resolveHost: () => Promise.resolve(["127.0.0.1"]),
   };
   try {
-    // A pipe with a configuration can be read only once.
+    // A configuration that comes from a pipe can be read only once.
     platform.files.refusePipes();
     const settings = readSettings(commandLine, ready, () => {});
     await checkStart({ ...settings, interfaceName: "" }, ready);
     return false;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    // A file that cannot be read can be there later, for example after a mount.
+    // An unreadable file may become available later, for example after a mount.
     return causeOf(error, FileError) === undefined;
   }
 }
 
 /**
- * Makes the same checks of the configuration as an agent that starts. Opens no socket and no snapshot, and does not
- * choose the address to advertise. So an agent can still fail to start.
+ * Runs the same config checks as the agent does at startup. Opens no socket and no snapshot, and does not choose the
+ * address to advertise. So an agent can still fail to start.
  * @throws {ConfigError} with the reason why an agent with this configuration would not start.
  */
 export async function checkStart(settings: AgentSettings, platform: Platform): Promise<void> {

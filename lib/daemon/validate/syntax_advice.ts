@@ -1,6 +1,6 @@
 /** Suggests fixes for JSON syntax errors. The advice is aimed at users who rarely write JSON. */
 
-/** The ends of Go's error texts after `invalid character `, with the advice. The first match counts. */
+/** Patterns for the rest of Go's error message after `invalid character `, with advice. The first match wins. */
 const ADVICE: readonly (readonly [fault: RegExp, advice: string])[] = [
   [/^'\\x00' looking for beginning /, "The file seems to be in UTF-16. Save it as UTF-8"],
   [/^'\/' looking for beginning of value$/, "Put strings in double quotes. JSON does not allow comments"],
