@@ -17,11 +17,11 @@ import { TcpClients } from "./tcp_clients.ts";
 import { UnknownNames } from "./unknown_names.ts";
 import { Zone } from "./zone.ts";
 
-/** The longest datagram for a client on this host. HAProxy asks for this size, and macOS sends at most 9216 bytes. */
+/** The maximum UDP reply size for local clients. HAProxy asks for this size, and macOS sends at most 9216 bytes. */
 const LOCAL_DATAGRAM_BYTES = 8_192;
-/** For this time after its start, an agent that is still alone does not deny that a name exists. */
+/** For this long after startup, an agent that is still waiting to join answers SERVFAIL instead of NXDOMAIN. */
 const JOIN_MS = 10_000;
-/** Services such as `chargen` answer any datagram from a port below this one. Errors to them would loop for ever. */
+/** Services below this port, such as `chargen`, answer any datagram. Sending them an error would loop forever. */
 const CLIENT_PORT_MIN = 1_024;
 
 /** The maximum burst and rate of log lines that clients can cause. */
@@ -51,7 +51,7 @@ export class DnsCounters {
   /** Replies, by the name of their response code. */
   readonly replies = new Map<string, number>(Object.keys(RESPONSE_CODES).map((code) => [code, 0]));
   truncated = 0;
-  /** The truncated replies that the rate limit has caused. */
+  /** Replies that were truncated because of the rate limit. */
   rateLimited = 0;
   /** Datagrams and connections that got no reply, by the reason. */
   readonly dropped = { network: 0, malformed: 0, over_limit: 0 };
@@ -109,7 +109,7 @@ export class DnsServer {
   #onDatagram(from: Address, request: Uint8Array): void {
     const isLocal = this.#isLocal(from);
     if (!isLocal && !this.#admits(from)) return;
-    // Beyond the budget, a reply is no longer than its query. Its truncation sends a real client to TCP.
+    // Once over budget, a reply may not be longer than its query. Truncation makes a real client retry over TCP.
     const isLimited = !isLocal && !this.#budget.has(from.ip);
     const otherBytes = isLimited ? Math.min(request.length, UNFRAGMENTED_BYTES) : UNFRAGMENTED_BYTES;
     const answer = this.#answer(request, isLocal ? LOCAL_DATAGRAM_BYTES : otherBytes);

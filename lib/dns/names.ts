@@ -38,12 +38,12 @@ const VALID_NAME = new RegExp(`^[^.]{1,${LABEL_BYTES_MAX}}(?:\\.[^.]{1,${LABEL_B
 /** Clients refuse other names as the target of an SRV record. */
 const HOST_NAME = /^(?:(?!-)[\w-]+(?<!-)\.)+node$/;
 
-/** A member as the answers show it. */
+/** A member as it appears in DNS answers. */
 export interface Host {
   readonly member: string;
   /** 4 or 16 bytes. */
   readonly ip: Uint8Array;
-  /** Undefined if the name of the member is no host name. */
+  /** Undefined if the member's name is not a valid host name. */
   readonly hostName: string | undefined;
   readonly addressName: string;
   /** The values of its tags, as labels. */
@@ -59,14 +59,17 @@ export interface ZoneRecord {
   readonly weight: number;
 }
 
-/** One way to read a name: the stored names of its addresses and its SRV records, and values that their hosts must have. */
+/**
+ * One interpretation of a queried name: the stored names for its address and SRV records, and the tag values that the
+ * hosts must have.
+ */
 export interface Reading {
   readonly addressName: string;
   readonly serviceName: string;
   readonly values: readonly string[];
 }
 
-/** All records of a member, and those of its failing copies. What has an empty label, or is too long, has no record. */
+/** All records for a member, plus those for its failing copies. Skips names that are too long or have an empty label. */
 export function recordsOf(member: MemberRecord): { live: ZoneRecord[]; failing: ZoneRecord[] } {
   const { name, ip: announced, tags, copies = [] } = member;
   const ip = isV4Mapped(announced) ? announced.subarray(12) : announced;
@@ -99,7 +102,7 @@ export function recordsOf(member: MemberRecord): { live: ZoneRecord[]; failing: 
 }
 
 /**
- * The readings of a name, the most literal one first. The name of a service can have dots.
+ * The possible interpretations of a name, most literal first. A service name can contain dots.
  * ```
  * VALUE.VALUE.KEY.service    the members with the tag KEY and with these values in any tags
  * _KEY._tcp.service          as _KEY._tcp

@@ -17,7 +17,7 @@ export const RecordClass = { IN: 1, ANY: 255 } as const;
 /** The question begins after the header. */
 export const HEADER_BYTES = 12;
 export const LABEL_BYTES_MAX = 63;
-/** The longest name as text. In a message, it has two bytes more. */
+/** The maximum length of a name as text. The wire format is two bytes longer. */
 export const NAME_CHARS_MAX = 253;
 
 /** Stands for a dot inside of a label. No byte has this value, so such a label matches no name. */
@@ -36,14 +36,14 @@ export interface Query {
 }
 
 export interface Edns {
-  /** The largest datagram that the client receives. */
+  /** The largest datagram that the client can receive. */
   readonly datagramBytes: number;
   readonly version: number;
-  /** The flag DO, which a reply repeats (RFC 3225). */
+  /** The DO flag, which the reply echoes (RFC 3225). */
   readonly wantsDnssec: boolean;
 }
 
-/** True if the message has a whole header, and is no reply. Only such a message is answered, so servers cannot loop. */
+/** True if the message has a complete header and is not a reply. Nothing else is answered, so servers cannot loop. */
 export function isQuery(message: Uint8Array): boolean {
   return message.length >= HEADER_BYTES && message[2]! < 0x80;
 }

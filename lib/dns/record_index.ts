@@ -10,7 +10,7 @@ export class RecordIndex {
   );
   /** For each name that exists: the number of records at it and below it. */
   readonly #names = new Map<string, number>();
-  /** For each name: the number of its records with a weight of their own. */
+  /** For each name: the number of its records with a non-default weight. */
   readonly #weighted = new Map<string, number>();
   #recordCount = 0;
 

@@ -5,16 +5,16 @@
 import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";
 
-/** The maximum number of names that are kept. The one that was not asked for the longest time is forgotten first. */
+/** The maximum number of names to track. The least recently queried name is evicted first. */
 const NAMES_MAX = 64;
 /** A longer pause ends a series of queries. */
 const PAUSE_MS_MAX = 15_000;
-/** A series is regular after this time. */
+/** A series counts as regular once it has lasted this long. */
 const REGULAR_MS = 120_000;
-/** The end of a regular series is listed after this time, and until `MEMORY_MS`. */
+/** A regular series is reported once it has been silent for this long, until the silence exceeds `MEMORY_MS`. */
 const SILENCE_MS = 30_000;
 const MEMORY_MS = 3_600_000;
-/** The client is back if a new series lasts this long. A person who looks the name up is not that client. */
+/** The client counts as back once a new series lasts this long, so that a manual lookup is not mistaken for it. */
 const RETURN_MS = 10_000;
 
 /** Clients stop asking for a member when it leaves. */
@@ -42,7 +42,10 @@ export class RegularNames {
     this.#clock = clock;
   }
 
-  /** @param exists a name that has never existed is ignored. One whose copies all fail is still being asked for. */
+  /**
+   * @param exists whether the name exists now. A name that never existed is ignored, but a known name is still tracked
+   *   while all its copies are failing.
+   */
   add(name: string, exists: boolean): void {
     const known = this.#names.get(name);
     if (known === undefined && (!exists || MEMBER_NAME.test(name))) return;

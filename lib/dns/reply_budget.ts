@@ -8,7 +8,7 @@ import { slotOf } from "../base/bytes.ts";
 import type { Clock } from "../base/ports.ts";
 import { TokenBucket } from "../base/token_bucket.ts";
 
-/** Enough for 400 answers a second with ten addresses each. The burst is that of one second. */
+/** Enough for 400 answers a second with ten addresses each. The burst size is one second's worth. */
 const HOST_BYTES_PER_SECOND = 64_000;
 /** For all hosts together, because a victim can have many addresses. */
 const ALL_BYTES_PER_SECOND = 1_000_000;
@@ -32,7 +32,7 @@ export class ReplyBudget {
     return host.has(nowMs) && this.#all.has(nowMs);
   }
 
-  /** @param extraBytes by how much a reply was longer than its query. A shorter reply earns nothing. */
+  /** @param extraBytes how much longer the reply was than its query. A shorter reply earns no credit. */
   take(ip: Uint8Array, extraBytes: number): void {
     if (extraBytes <= 0) return;
     this.#of(ip).take(extraBytes);

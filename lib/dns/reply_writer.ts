@@ -16,19 +16,19 @@ export type ResponseCode = keyof typeof RESPONSE_CODES;
 
 /** The longest message over TCP. */
 export const MESSAGE_BYTES_MAX = 65_535;
-/** The longest datagram that needs no fragments on a usual path: the smallest MTU of IPv6, without the headers. */
+/** The largest datagram that avoids fragmentation on a typical path: the minimum IPv6 MTU, minus the headers. */
 export const UNFRAGMENTED_BYTES = 1_232;
 
 /** The sections with records. Each value is the offset of the section's count in the header. */
 export const Section = { answer: 6, authority: 8, additional: 10 } as const;
 export type Section = typeof Section[keyof typeof Section];
 
-/** Flags in the third byte of the header. A reply repeats the operation and the wish for recursion. */
+/** Flags in the third byte of the header. A reply echoes the opcode and the RD (recursion desired) flag. */
 const IS_REPLY = 0x80;
 const IS_AUTHORITATIVE = 0x04;
 const IS_TRUNCATED = 0x02;
 const REPEATED = 0x79;
-/** The flag CD in the fourth byte, which a reply repeats, too. */
+/** The CD flag in the fourth byte, which a reply also echoes. */
 const CHECKING_DISABLED = 0x10;
 
 /** A compression pointer has two set bits, and then an offset of 14 bits. */
@@ -55,7 +55,7 @@ export class ReplyWriter {
   #edns: Edns | undefined;
 
   /**
-   * Begins a reply. It repeats the bytes of the question, because clients compare them, also the case of the letters.
+   * Begins a reply. Echoes the question byte for byte, because clients compare it, including letter case.
    * @param query undefined if `request` is malformed.
    */
   begin(request: Uint8Array, query: Query | undefined, bytesMax: number, ttlSeconds: number): void {
@@ -86,7 +86,7 @@ export class ReplyWriter {
   }
 
   /**
-   * Adds an SRV record to the answer. All have the same priority. RFC 2782 forbids to compress the target.
+   * Adds an SRV record to the answer. All have the same priority. RFC 2782 forbids compressing the target.
    * @returns the offset of the target; undefined if the record does not fit.
    */
   addService(weight: number, port: number, target: string): number | undefined {

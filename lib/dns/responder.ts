@@ -13,14 +13,14 @@ import {
 import { MESSAGE_BYTES_MAX, ReplyWriter, type ResponseCode, Section } from "./reply_writer.ts";
 import type { Found, Zone } from "./zone.ts";
 
-/** Every client receives a datagram of this size. */
+/** Every client can receive a datagram of this size. */
 const DATAGRAM_BYTES_MIN = 512;
 
 /** HAProxy divides the weight of an SRV record by this number. */
 const WEIGHT_FACTOR = 256;
 
 export interface ZoneOptions {
-  /** In lower case, without a dot at its end. */
+  /** Lowercase, without a trailing dot. */
   readonly dnsDomain: string;
   readonly dnsTtlMs: number;
   readonly dnsFallback?: boolean;
@@ -129,7 +129,7 @@ function tryDecode(request: Uint8Array): Query | undefined {
   }
 }
 
-/** Refuses later versions of EDNS, other classes and domains, and transfers of the zone. */
+/** Refuses newer EDNS versions, other classes and domains, and zone transfers. */
 function refusalOf({ name, type, class: kind, edns }: Query, domain: string): ResponseCode | undefined {
   if (edns !== undefined && edns.version > 0) return "BADVERS";
   if (kind !== RecordClass.IN && kind !== RecordClass.ANY) return "REFUSED";

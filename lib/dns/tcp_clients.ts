@@ -13,7 +13,7 @@ const IDLE_MS = 10_000;
 const QUERY_BYTES_MAX = 4_096;
 
 export interface TcpService {
-  /** False if the host must not ask. */
+  /** False if the host is not allowed to send queries. */
   admits(from: Address): boolean;
   /** @returns the reply, which is valid until the next call; undefined to close the connection. */
   answer(request: Uint8Array): Uint8Array | undefined;
@@ -73,14 +73,14 @@ export class TcpClients {
         for (let yielded = this.#sockets.overdueYield(); yielded; yielded = this.#sockets.overdueYield()) {
           await yielded;
         }
-        // A reload can have changed the allowed networks.
+        // A reload may have changed the allowed networks.
         const reply = this.#service.admits(from) ? this.#service.answer(request) : undefined;
         if (reply === undefined || connection.isClosed) break;
         this.#clock.arm(idle, IDLE_MS);
         this.#quota.touch(user);
         connection.write(Uint8Array.of(reply.length >> 8, reply.length));
         connection.write(reply);
-        // So at most one reply waits for a client that does not read.
+        // Wait, so that at most one reply is queued for a client that is not reading.
         await connection.drained();
       }
     } finally {

@@ -2,9 +2,9 @@
 import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";
 
-/** The maximum number of names that are kept. The one that was not asked for the longest time is forgotten first. */
+/** The maximum number of names to track. The least recently queried name is evicted first. */
 const NAMES_MAX = 64;
-/** A name is listed after this many queries. People who try a name ask less often. */
+/** A name is reported after this many queries. Someone trying a name by hand sends fewer. */
 const QUERIES_MIN = 5;
 /** A name is forgotten after this time without a query. */
 const MEMORY_MS = 120_000;
@@ -12,8 +12,8 @@ const MEMORY_MS = 120_000;
 /** The forms of a service's name: `KEY.service`, `_KEY._tcp` and `_KEY._VALUE.service`. */
 const SERVICE_NAME = /^(?:([^.]+)\.service|_(.+)\._tcp|_(.+)\._[^.]+\.service)$/;
 /**
- * Names that no service can have, but that clients mean as one, such as `web` or `_web._udp`. Other names are left out:
- * members and values of tags come and go, and resolvers append their search domains to the names of the internet.
+ * Matches names that are meant as service names but cannot be valid, such as `web` or `_web._udp`. Other names are
+ * ignored: members and tag values come and go, and resolvers append their search domains to internet names.
  */
 const MALFORMED_NAME = /^(?:[^.]+|_.*|[^.]+\._tcp)$/;
 

@@ -22,7 +22,7 @@ const TYPES = [RecordType.A, RecordType.AAAA, RecordType.SRV];
 /** The records of one type that answer a query. There are none if the name has only other types. */
 export interface Found {
   readonly records: ZoneRecord[];
-  /** True if a record of the service has a weight of its own. */
+  /** True if a record of the service has a non-default weight. */
   readonly isWeighted: boolean;
 }
 
@@ -90,7 +90,7 @@ export class Zone {
     return found ?? (exists ? { records, isWeighted: false } : undefined);
   }
 
-  /** A name that has the address of `host`, and no other. Names of members can differ in the case of letters only. */
+  /** Returns a name that resolves only to `host`'s address. Member names that differ only in case share a host name. */
   nameOf({ hostName, addressName }: Host): string {
     if (hostName === undefined) return addressName;
     const count = this.#live.get(hostName, RecordType.A).length +
@@ -117,7 +117,7 @@ export class Zone {
   }
 }
 
-/** The first reading that has records of any type decides. So A and SRV name the same members. */
+/** Uses the first reading that has records of any type, so that A and SRV queries return the same members. */
 function findIn(index: RecordIndex, name: string, wanted: number): Found | undefined {
   for (const { addressName, serviceName, values } of readingsOf(name)) {
     const isSelected = ({ host }: ZoneRecord) => values.every((value) => host.values.includes(value));
