@@ -27,7 +27,7 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Hashes a byte string to the number of a slot in a hash table (FNV-1a).
+ * Hashes a byte string to a hash table index (FNV-1a).
  *
  * @param seed a number that is hashed too, such as a port.
  * @param slots the size of the table, a power of two.

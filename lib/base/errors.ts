@@ -26,8 +26,8 @@ export class StateError extends Error {
 }
 
 /**
- * Bytes from a peer break the protocol. Any peer can cause this error, so the code that calls a decoder must
- * catch it.
+ * Data from a peer violates the protocol. Any peer can cause this error, so the code that calls a decoder must catch
+ * it.
  */
 export class WireError extends Error {
   override readonly name = "WireError";
@@ -61,7 +61,7 @@ export class TransportError extends Error {
  */
 export type TransportErrorKind = "refused" | "unreachable" | "timeout" | "closed" | "local";
 
-/** A socket cannot listen. */
+/** Failed to listen on a socket. */
 export class ListenError extends TransportError {
   /** @param isInUse true if another socket has the address. */
   constructor(
@@ -131,7 +131,7 @@ export class KeyringError extends Error {
   override readonly name = "KeyringError";
 }
 
-/** Finds the first error of a class among an error and its causes. Use it in place of a search in the message. */
+/** Finds the first error of the given class in an error's cause chain. Prefer this to searching the message. */
 export function causeOf<E extends Error>(
   error: unknown,
   type: abstract new (...args: never[]) => E,

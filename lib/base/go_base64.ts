@@ -19,7 +19,7 @@ export function decodeGoBase64(text: string): Uint8Array {
   return Uint8Array.from(atob(digits), (char) => char.charCodeAt(0));
 }
 
-/** Checks the end of the text: one `=` after 3 characters, and two after 2 characters. */
+/** Checks the padding: one `=` after a final group of 3 characters, or two after a group of 2. */
 function checkPadding(text: string, start: number, count: number): void {
   if (text[start] !== "=" || count < 2) throw illegal(start);
   let end = skipLineEnds(text, start + 1);

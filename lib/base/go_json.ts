@@ -224,7 +224,8 @@ function isDigit(char: string): boolean {
 }
 
 /**
- * Quotes a character as in Go's JSON errors. Of a non-ASCII character, Go prints only the first UTF-8 byte, as Latin-1.
+ * Quotes a character as in Go's JSON errors. For a non-ASCII character, Go prints only the first UTF-8 byte, as
+ * Latin-1.
  */
 function quoteChar(char: string): string {
   if (char === "'") return "'\\''";

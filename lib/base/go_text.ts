@@ -95,7 +95,7 @@ export function goFixed(value: number, decimals: number): string {
   return Number(cut.at(-1)) % 2 === 0 ? cut : rounded;
 }
 
-/** True if `value` is exactly in the middle between two numbers with `decimals` decimals. */
+/** True if `value` is exactly halfway between two numbers with `decimals` decimals. */
 function isTie(value: number, decimals: number): boolean {
   const exact = value.toFixed(100);
   const point = exact.indexOf(".");

@@ -4,14 +4,14 @@
  */
 import { listOf, type Schema, TEXT } from "./schema.ts";
 
-/** What a guest reads in the place of output. */
+/** What a guest sees instead of the output. */
 export const HIDDEN = "(hidden without a token)";
 
-/** A symbol stays out of the OpenAPI document. */
+/** A symbol key, so that it is left out of the OpenAPI document. */
 const VIEW = Symbol("guest view");
 type Viewed<T> = Schema<T> & { readonly [VIEW]?: (value: T) => T };
 
-/** @param view returns what a guest sees of a value. The views of the value's parts are applied before it. */
+/** @param view returns what a guest sees of a value. The views of nested values are applied first. */
 export function withGuestView<T>(schema: Schema<T>, view: (value: T) => T): Schema<T> {
   const viewed: Viewed<T> = { ...schema, [VIEW]: view };
   return viewed;

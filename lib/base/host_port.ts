@@ -59,8 +59,7 @@ export function parsePort(text: string): number {
 }
 
 /**
- * Splits an address to join as HashiCorp's memberlist does: an IPv6 address needs no brackets, and a port has only
- * digits.
+ * Splits a join address as HashiCorp's memberlist does: an IPv6 address needs no brackets, and a port has only digits.
  * @param defaultPort the port if `text` has none.
  * @throws {Error} the errors of {@linkcode splitHostPort}, `strconv.ParseUint: parsing "abc": invalid syntax`.
  */

@@ -23,15 +23,15 @@ export class LogLimiter implements Logger {
   readonly #logger: Logger;
   readonly #details: Bucket;
   readonly #others: Bucket;
-  /** The maximum number of suppressed lines for which the next line takes a token. */
+  /** The maximum number of suppressed lines that the next logged line is charged for, at one token each. */
   readonly #chargedMax: number;
 
   /**
    * @param burst the maximum number of lines that can be logged at once; at least 1. A line of more than 256 characters
    *   counts as several lines.
    * @param perSecond the maximum average number of lines per second; greater than 0.
-   * @param thinsOut true if suppressed lines use up the limit too, for at most a second. A lasting flood then causes one
-   *   line per second. This suits lines that are all alike.
+   * @param thinsOut true if suppressed lines also count toward the limit, up to one second's worth. A sustained flood
+   *   then produces one line per second. This suits lines that are all alike.
    */
   constructor(clock: Clock, logger: Logger, burst: number, perSecond: number, { thinsOut = false } = {}) {
     this.#chargedMax = thinsOut ? perSecond : 0;
@@ -68,7 +68,7 @@ export class LogLimiter implements Logger {
     else this.#logger.log(level, line, more + note);
   }
 
-  /** Takes the tokens for an admitted line. @returns the note about suppressed lines with which the line ends. */
+  /** Takes the tokens for an admitted line. @returns the note about suppressed lines to append to the line. */
   charge(level: LogLevel, tokens: number): string {
     const bucket = this.#bucketOf(level);
     const count = bucket.take(Math.max(tokens, Math.min(bucket.suppressed, this.#chargedMax)));

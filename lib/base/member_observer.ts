@@ -7,8 +7,8 @@ import type { Address } from "./address.ts";
 export type MemberStatusName = "none" | "alive" | "leaving" | "left" | "failed";
 
 /**
- * Why a node refuses on purpose: another label, an address outside of the allowed networks, the loopback address of
- * another host, or incompatible protocol versions.
+ * Reasons for deliberately refusing a message or member: a different label, an address outside the allowed networks,
+ * another host's loopback address, or incompatible protocol versions.
  */
 export const REFUSAL_REASONS = ["label", "network", "loopback", "version"] as const;
 export type RefusalReason = typeof REFUSAL_REASONS[number];
@@ -30,8 +30,8 @@ export interface MemberObserver {
   /** The member acknowledged a UDP ping that this node sent to it. */
   onRoundTrip(member: string, roundTripMs: number): void;
   /**
-   * The member itself did not acknowledge the UDP ping of a probe. Other members can have reached it. Not called if its host
-   * refused connections at that time.
+   * The member itself did not acknowledge the UDP ping of a probe. Other members may have reached it. Not called if its
+   * host refused connections at that time.
    */
   onPingLost(member: string): void;
   /** A probe got no answer over UDP, neither directly nor through other members. */

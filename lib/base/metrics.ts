@@ -38,8 +38,8 @@ export const NO_METRICS: MetricsSink = {
 };
 
 /**
- * Returns a function that puts `prefix` before a name. If the name repeats, it returns the same string, which a map finds
- * much faster than a new one.
+ * Returns a function that prepends `prefix` to a name. Consecutive calls with the same name return the same string
+ * instance, which is much faster to look up in a map than a new one.
  */
 export function prefixing(prefix: string): (name: string) => string {
   let last = "";

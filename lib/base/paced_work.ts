@@ -7,7 +7,7 @@ interface Task {
   refuse(): void;
 }
 
-/** Runs each task in its turn. A task starts before {@linkcode run} returns if no other task waits or has just run. */
+/** Runs tasks in order. A task starts synchronously in {@linkcode run}, unless another is waiting or has just run. */
 export class PacedWork {
   readonly #clock: Pick<Clock, "nowMs" | "arm">;
   readonly #pauseMs: (workedMs: number) => number;

@@ -8,7 +8,7 @@
 import { goEscape, hexEscape } from "./go_text.ts";
 import { unicodePattern } from "./unicode_pattern.ts";
 
-/** Matches each text that needs an escape, and some others. {@linkcode ESCAPED} is exact, but several times as slow. */
+/** A quick test for text that might need escaping. {@linkcode ESCAPED} is exact, but several times slower. */
 const UNUSUAL = /[^ -~]/;
 /**
  * Matches the characters to escape. `\p{DI}` matches the characters that Unicode defines as invisible. U+2800 looks

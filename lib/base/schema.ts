@@ -8,7 +8,7 @@
  * ```
  */
 
-/** Only for the compiler: the key of a field that no schema has. The type of this field is the type of the values. */
+/** The key of a phantom field that exists only at compile time. It carries the type of the schema's values. */
 declare const VALUE: unique symbol;
 
 /** The part of JSON Schema that the program uses. `T` is the type of the values. https://json-schema.org/draft/2020-12 */
@@ -50,7 +50,7 @@ export function described<T>(schema: Schema<T>, description: string): Schema<T> 
 }
 
 /**
- * For a field that has another name in messages and files than in the code, because released versions read that name.
+ * Gives a field a different name in messages and files than in the code, because released versions expect that name.
  * {@linkcode repair} and {@linkcode readStored} translate it, and {@linkcode toStored} translates it back.
  */
 export function storedAs<T>(storedName: string, schema: Schema<T>): Schema<T> {
@@ -79,7 +79,7 @@ export function objectOf<P extends Properties, Optional extends keyof P & string
   return { type: "object", properties, required, additionalProperties: false };
 }
 
-/** The maximum number of elements in a repaired list or object, and the length of a text that does not fill a terminal. */
+/** The maximum number of entries in a repaired list or object, and a maximum text length that won't flood a terminal. */
 const REPAIR_LIMITS = { entries: 128, textLength: 2_000 };
 
 /**
@@ -120,7 +120,7 @@ export function repair(schema: Schema, value: unknown, limits = REPAIR_LIMITS): 
   return fields;
 }
 
-/** A value as messages and files have it: with only the fields of its schema, under their stored names. */
+/** Converts a value to its form in messages and files: only the schema's fields, under their stored names. */
 export function toStored<T>(schema: Schema<T>, value: NoInfer<T> | undefined): unknown;
 export function toStored({ items, properties }: Schema, value: unknown): unknown {
   if (items !== undefined && Array.isArray(value)) return value.map((item) => toStored(items, item));

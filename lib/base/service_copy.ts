@@ -5,12 +5,12 @@
  */
 import { groupBy } from "./group_by.ts";
 
-/** The states of a copy, by their numbers on the wire. A `standby` copy fails, and its check says that this is normal. */
+/** The states of a copy, indexed by their wire value. A `standby` copy is failing, but its check allows that. */
 export const COPY_STATES = ["passing", "failing", "drained", "unknown", "standby"] as const;
 export type CopyState = typeof COPY_STATES[number];
 
 export const DEFAULT_WEIGHT = 100;
-/** HAProxy knows no higher weights. */
+/** The highest weight that HAProxy supports. */
 export const WEIGHT_MAX = 255;
 
 export interface ServiceCopy {
@@ -19,18 +19,18 @@ export interface ServiceCopy {
   readonly value: string;
   readonly state: CopyState;
   readonly weight: number;
-  /** True if it does not pass because a rollout or a catch-up is at work on it. */
+  /** True if the copy is not passing because a rollout or catch-up is updating it. */
   readonly isAtWork?: boolean;
 }
 
 /** What a member gossips beside its tags. */
 export interface ServiceNews {
   readonly copies: readonly ServiceCopy[];
-  /** The retained names whose last run has failed on the member. "" stands for those that had no room. */
+  /** The names of retained events whose last run failed on the member. "" stands for any that did not fit. */
   readonly failedRuns: readonly string[];
 }
 
-/** Lists of tags separate them with commas. */
+/** Not a comma, because commas separate the tags in a list. */
 const PORT_SEPARATOR = ";";
 
 /** The ports in the value of a tag, such as `8080` or `5001;5002`. None for any other value. */
@@ -39,7 +39,7 @@ export function portsOf(value: string): number[] {
   return ports.every((port) => port <= 65_535) ? [...new Set(ports)] : [];
 }
 
-/** The tags that the passing copies give to their member. */
+/** The member tags that the passing copies publish. */
 export function tagsOf(copies: readonly ServiceCopy[]): Map<string, string> {
   const passing = groupBy(copies.filter(({ state }) => state === "passing"), ({ service }) => service);
   return new Map(Array.from(passing, ([service, same]) => {

@@ -19,16 +19,16 @@ const PLAIN = /^[\w.:/-]+$/;
  */
 const UNQUOTABLE = unicodePattern(String.raw`['"\x60\\&|<>^%\u2018-\u201f]| {2}|(?! )\p{Zs}`);
 /**
- * Matches text that a command cannot pass on: an argument ends at a zero byte, `$(...)` drops the last line ends, and
- * this program reads its arguments as UTF-8. The command would then act on another member or file.
+ * Matches text that cannot be passed as an argument: a NUL byte ends the argument, `$(...)` strips trailing newlines,
+ * and this program reads its arguments as UTF-8. The command would then act on another member or file.
  */
 const UNWRITABLE = unicodePattern(String.raw`\0|\n$|\p{Cs}`);
 /** Matches a word that begins with any kind of dash. */
 const LEADING_DASH = unicodePattern(String.raw`^[\p{Pd}\u2212]`);
 
 /**
- * Returns a command for a POSIX shell, such as `serf force-leave 'web 1'`. If no command can name the operand, the
- * result has the word `NAME` or `FILE` in its place.
+ * Returns a command for a POSIX shell, such as `serf force-leave 'web 1'`. If the operand cannot be passed as an
+ * argument, the placeholder `NAME` or `FILE` is used instead.
  * @param start the program and its fixed arguments, as they are typed. It must accept `--` before a name.
  */
 export function shellCommand(start: string, operand: Operand): string {
@@ -51,7 +51,7 @@ export function looksLikeFlag(word: string): boolean {
   return LEADING_DASH().test(word);
 }
 
-/** Quotes a text if that is necessary. @returns undefined if no command can pass it on. */
+/** Quotes text if necessary. @returns undefined if it cannot be passed as an argument. */
 export function shellWord(text: string): string | undefined {
   return PLAIN.test(text) ? text : quoted(text);
 }
@@ -59,7 +59,7 @@ export function shellWord(text: string): string | undefined {
 function quoted(text: string): string | undefined {
   if (UNWRITABLE().test(text)) return undefined;
   if (!UNQUOTABLE().test(text) && printableLine(text) === text) return `'${text}'`;
-  // Debian's sh does not know `$'...'`. printf would read a hyphen at the start as an option.
+  // Debian's sh does not support `$'...'`. A leading hyphen is escaped because printf would read it as an option.
   return `"$(printf '${text.replace(/^-|[^\w./-]/gu, octal)}')"`;
 }
 

@@ -22,10 +22,9 @@ interface Job {
 }
 
 /**
- * Runs long computations in short slices. Urgent computations run first, the newest one before the others. All other
- * computations run in turn, one slice each. A computation that needs only one slice ends before {@linkcode run}
- * returns. In the simulator, this is true for every computation: virtual time stands still during a computation, so a
- * slice never reaches its time limit.
+ * Runs long computations in short slices. Urgent computations run first, newest first. The others run round-robin, one
+ * slice each. A computation that needs only one slice ends before {@linkcode run} returns. In the simulator, this is
+ * true for every computation: virtual time stands still during a computation, so a slice never reaches its time limit.
  *
  * This class does not limit the number of computations. The callers of {@linkcode run} must limit it.
  */

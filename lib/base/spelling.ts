@@ -18,7 +18,7 @@ export function nearestWord(word: string, candidates: readonly string[]): string
 }
 
 /**
- * The number of changes until `a` equals `b`. A change inserts, removes or replaces a letter, or swaps two adjacent
+ * The number of edits needed to turn `a` into `b`. An edit inserts, removes or replaces a letter, or swaps two adjacent
  * letters (optimal string alignment distance).
  */
 function editDistance(a: string, b: string): number {

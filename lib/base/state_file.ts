@@ -6,13 +6,13 @@ import { Timer } from "./timer_heap.ts";
 
 /** The time between a failed replacement and the next attempt. */
 const RETRY_MS = 30_000;
-/** Records can always wait up to this size. If the file may be larger, they can wait up to its size. */
+/** How many bytes of records can be buffered. If the file's size limit is higher, that limit applies instead. */
 const WAITING_BYTES = 1024 * 1024;
-/** The maximum number of calls of {@linkcode StateFile.sync} that wait. */
+/** The maximum number of pending {@linkcode StateFile.sync} calls. */
 const WAITING_SYNCS_MAX = 1024;
 
 export interface StateFileOwner {
-  /** The time for which records are collected before they are written. If the process is killed, they are lost. */
+  /** How long records are buffered before they are written. Buffered records are lost if the process is killed. */
   readonly flushMs: number;
   /** Returns the whole file for the present state, which includes all appended records. */
   content(): Uint8Array;
@@ -28,8 +28,8 @@ type Synced = (error?: StorageError) => void;
  * Appends a record for each change of the state, and replaces the file when it is too long or outdated. One write runs at
  * a time. The records that arrive meanwhile go into the next one.
  *
- * A file is outdated when records are missing in it: a write has failed, the file was deleted, or more records have
- * waited for a slow disk than memory should hold. Nothing is appended to such a file, whose last line can be incomplete.
+ * A file is outdated when it is missing records: a write failed, the file was deleted, or too many records piled up in
+ * memory behind a slow disk. Nothing is appended to an outdated file, because its last line may be incomplete.
  */
 export class StateFile {
   readonly #clock: Clock;
@@ -47,7 +47,7 @@ export class StateFile {
   #nextReplaceMs = -Infinity;
   #lastError: StorageError | undefined = undefined;
   #isOutdated = false;
-  /** True if the last write was a sync. Further ones then have nothing to do until a record arrives. */
+  /** True if the last write was a successful sync. Further syncs are then no-ops until a record arrives. */
   #isSynced = false;
   #isWriting = false;
   #isClosed = false;
@@ -71,7 +71,7 @@ export class StateFile {
     this.#recordBytes = 0;
   }
 
-  /** Adds a record about a change that the state already has. @param record must not change later. */
+  /** Adds a record for a change that was already applied to the state. @param record must not change later. */
   append(record: Uint8Array): void {
     if (this.#isClosed) return;
     this.#records.push(record);
@@ -80,7 +80,7 @@ export class StateFile {
     this.#continue();
   }
 
-  /** Begins the next write as soon as possible, also if the last one has just failed. */
+  /** Begins the next write as soon as possible, even if the last one has just failed. */
   flush(): void {
     if (this.#isClosed) return;
     this.#nextFlushMs = -Infinity;
@@ -100,7 +100,10 @@ export class StateFile {
     this.#continue();
   }
 
-  /** Writes and syncs the rest, and then closes the file. Returns before that. Leaves no timer. Idempotent. */
+  /**
+   * Writes and syncs any remaining records, then closes the file. Returns without waiting, and leaves no timer armed.
+   * Idempotent.
+   */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -170,7 +173,7 @@ export class StateFile {
     this.#syncs.unshift(...syncs);
     if (mode === "replace") this.#nextReplaceMs = this.#clock.nowMs() + RETRY_MS;
     if (mode !== "replace" || records === undefined || this.#isOutdated) return this.outdate();
-    // The file is only too long, and is unchanged. It can grow until the next attempt.
+    // The old file is intact, just too long. Keep appending to it until the next attempt to replace it.
     this.#records.unshift(records);
     this.#recordBytes += records.length;
   }

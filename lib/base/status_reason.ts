@@ -15,15 +15,15 @@ export type ReasonKind =
   | "farewell"
   /** A push/pull has listed the member as leaving or left. */
   | "listedLeft"
-  /** A push/pull has listed the member as failed, with a join that is not older than its leave here. */
+  /** A push/pull listed the member as failed, with a join at least as recent as the leave that this node knows of. */
   | "listedFailed"
-  /** A suspicion has begun with a failed probe of this node. */
+  /** The suspicion started when a probe sent by this node failed. */
   | "unanswered"
-  /** A suspicion has begun with a suspect or dead message of the member `by`. */
+  /** The suspicion started with a suspect or dead message from the member `by`. */
   | "reported"
-  /** A suspicion has begun with a push/pull that listed the member as suspect, dead or left. */
+  /** The suspicion started with a push/pull that listed the member as suspect, dead or left. */
   | "listedGone"
-  /** A suspicion has begun because a repair of this node did not find the member. */
+  /** The suspicion started because a repair run by this node did not find the member. */
   | "doubted"
   /** The member's host refuses connections. The member `by` has noticed it first. */
   | "refused"
@@ -38,7 +38,7 @@ export interface StatusReason {
   readonly unrefutedMs?: number;
 }
 
-/** True if the process of the member has certainly ended, so that it cannot refute its failure. */
+/** True if the member's process has definitely exited, so it cannot refute its failure. */
 export function isCertainEnd({ kind }: StatusReason): boolean {
   return kind === "refused" || kind === "moved";
 }

@@ -18,10 +18,7 @@ export class TimeShare {
   readonly #clock: WorkClock;
   readonly #share: number;
   readonly #unpaidMsMax: number;
-  /**
-   * The time at which the debt is 0 if no more work follows. New work can already start `#unpaidMsMax` ms before this
-   * time.
-   */
+  /** When the work done so far will be paid off. New work may start up to `#unpaidMsMax` ms before this time. */
   #paidAtMs = -Infinity;
 
   /**
@@ -41,7 +38,7 @@ export class TimeShare {
 
   /**
    * Calls `work` and counts its duration, even if `work` throws.
-   * @param work receives a function that returns for how many milliseconds `work` has worked so far.
+   * @param work receives a function that returns the milliseconds spent so far.
    */
   spend<T>(work: (elapsedMs: () => number) => T): T {
     const beganMs = this.#clock.nowMs();

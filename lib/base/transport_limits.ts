@@ -9,12 +9,12 @@ import { type Address, isV4Mapped } from "./address.ts";
 import { HostQuota, type QuotaUser } from "./host_quota.ts";
 
 /**
- * Maximum number of datagrams whose sends are in progress. Further ones are dropped. The limit is reached when the send
- * buffer of the system is full, or when more datagrams are sent within one synchronous call.
+ * Maximum number of pending datagram sends. Any more datagrams are dropped. The limit is reached when the send buffer
+ * of the system is full, or when more datagrams are sent within one synchronous call.
  */
 export const SENDS_MAX = 512;
 
-/** The maximum number of streams in each direction of a member in another program, which needs open files too. */
+/** The stream limit in each direction for an embedded member. The host application needs file descriptors too. */
 export const LIBRARY_STREAMS_MAX = 128;
 
 /** The limits for the streams of one direction, inbound or outbound. */
@@ -124,7 +124,7 @@ export class StreamShare implements QuotaUser {
     return this.#onWriteEnd !== undefined;
   }
 
-  /** Call this method when the system has ended the write, which can be after {@linkcode close}. Idempotent. */
+  /** Call this method when the OS is done with the write, which can be after {@linkcode close}. Idempotent. */
   endWrite(): void {
     this.#onWriteEnd?.();
     this.#onWriteEnd = undefined;
@@ -169,8 +169,8 @@ const SMALL_BYTES_MAX = 16 * 1024;
  * Limits the large writes in progress, including those on closed connections. Only large writes can stay pending
  * (lib/platform/net/pending_writes.ts).
  *
- * One host alone can have at most half of the allowed writes: a host can begin another one only if it has fewer than the
- * limit still allows.
+ * A single host can use at most half of the slots, because it may start a write only while it holds fewer slots than
+ * remain free.
  */
 export class LargeWrites {
   readonly #max: number;
