@@ -43,7 +43,7 @@ export function orExplain<T>(prefix: string, action: () => T): T {
   }
 }
 
-/** Like {@linkcode orExplain}, for an action that takes time. */
+/** Like {@linkcode orExplain}, but for an async action. */
 export async function orExplainAsync<T>(prefix: string, action: () => Promise<T>): Promise<T> {
   try {
     return await action();

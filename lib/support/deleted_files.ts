@@ -1,6 +1,6 @@
 /**
- * Notices that a state file was deleted while it is in use, for example by a cleaner of temporary files, and has its owner
- * write it again. See interfaces.md 5.2.
+ * Notices that a state file was deleted while it is in use, for example by a temp file cleaner, and has its owner write
+ * it again. See interfaces.md 5.2.
  */
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
@@ -8,7 +8,8 @@ import type { MissingPart } from "../platform/platform.ts";
 
 const CHECK_MS = 40_000;
 /**
- * A file must be missing twice, this far apart. Whoever deleted it may be about to restore a backup, or to stop the agent.
+ * A file must be missing in two checks this far apart. Whoever deleted it may be about to restore a backup, or to stop
+ * the agent.
  */
 const RECHECK_MS = 10_000;
 

@@ -16,7 +16,7 @@ import { errorText } from "../base/error_text.ts";
 import { StorageError } from "../base/errors.ts";
 import { UNSAVED_CHANGES } from "../base/recognized_texts.ts";
 
-/** The maximum number of changes that wait for one file. */
+/** The maximum number of queued writes per file. */
 const QUEUED_WRITES_MAX = 64;
 /** How long an agent or member waits for pending writes at shutdown. */
 const FINISH_MS = 5_000;
@@ -29,8 +29,8 @@ export interface WatchedStorage extends Storage {
 }
 
 /**
- * Knows which writes are in progress. So it can name a slow or full disk in reports, and can wait for the last
- * writes. Each map has at most one entry for each file.
+ * Tracks the writes in progress, to report a slow or full disk and to wait for the final writes. Each map has at most
+ * one entry per file.
  */
 export class DiskWatch {
   readonly deleted: DeletedFiles;
@@ -44,7 +44,7 @@ export class DiskWatch {
   readonly #slow = new Map<string, { readonly lengthMs: number; readonly endMs: number }>();
   /** The files whose last write has failed. `atMs` is a time of the monotonic clock. */
   readonly #failed = new Map<string, FailedWrite>();
-  /** The changes of {@linkcode enqueue}. The first is in progress. */
+  /** The writes queued by {@linkcode enqueue}. The first in each queue is in progress. */
   readonly #queues = new Map<string, (() => void)[]>();
   #onIdle: (() => void) | undefined = undefined;
   #finished: Promise<void> | undefined = undefined;
@@ -86,8 +86,8 @@ export class DiskWatch {
   }
 
   /**
-   * Calls `write`, which writes a whole file, when the earlier calls for this file have ended.
-   * @throws {StorageError} if too many calls wait.
+   * Calls `write`, which writes a whole file, once the earlier writes to this file have finished.
+   * @throws {StorageError} if too many writes are queued.
    */
   enqueue(path: string, write: () => Promise<void>): Promise<void> {
     const queue = this.#queues.get(path) ?? [];
@@ -101,7 +101,7 @@ export class DiskWatch {
       queue.push(() => {
         const end = this.#begin(path);
         const written = write().then(() => this.#onResult(path, undefined), (error) => {
-          // Any other error has refused the change before it was written.
+          // Any other error means that the change was rejected before it was written.
           if (error instanceof StorageError) this.#onResult(path, error);
           throw error;
         });
@@ -143,8 +143,8 @@ export class DiskWatch {
   }
 
   /**
-   * Waits for the last writes, at most for {@linkcode FINISH_MS}, and logs those that have not ended. Close the sockets
-   * first: the system can keep a process until its disk answers.
+   * Waits up to {@linkcode FINISH_MS} for pending writes, and logs any that did not finish. Close the sockets first:
+   * the OS may not let the process exit until the disk responds.
    */
   finish(): Promise<void> {
     this.deleted.stop();
@@ -172,7 +172,7 @@ export class DiskWatch {
     this.#failed.set(path, { path, error, atMs: this.#clock.nowMs(), isUnused });
   }
 
-  /** @returns a function for the end of the write. It calls `next`, which can begin another write. */
+  /** @returns a function to call when the write finishes. It calls `next`, which can begin another write. */
   #begin(path: string): (next: () => void) => void {
     const clock = this.#clock;
     const beganMs = clock.nowMs();

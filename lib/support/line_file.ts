@@ -80,10 +80,10 @@ export class LineFile<Line> {
     this.#file.outdate();
   }
 
-  /** Makes all lines survive a power failure. @returns why they may not; "" if they do. */
+  /** Syncs all lines to disk, so that they survive a power failure. @returns an error message, or "" on success. */
   async save(): Promise<string> {
     let fault = "the disk has not answered";
-    // The disk may have been cleaned up since.
+    // Retry now, because disk space may have been freed since the failure.
     if (this.#hasFailed) this.#file.flush();
     const synced = finished((done) => this.#file.sync(done)).then(() => "", errorText).then((text) => {
       fault = text;

@@ -7,7 +7,7 @@ import type { Clock } from "../base/ports.ts";
 
 /** The minimum pause between two lists. */
 const PAUSE_MS_MIN = 5;
-/** The pause after a list, as a multiple of the time that the creation of the list took. */
+/** The pause after a list, as a multiple of the time it took to build. */
 const PAUSE_FACTOR = 4;
 /**
  * The maximum number of waiting callers. It is higher than the maximum number of HTTP and RPC clients together, because

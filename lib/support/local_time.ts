@@ -5,7 +5,7 @@
 
 const DAY_MS = 86_400_000;
 
-/** Returns how far local time is ahead of UTC at `wallMs`, in milliseconds. Undefined leaves the answer to `Date`. */
+/** Returns how far local time is ahead of UTC at `wallMs`, in milliseconds. Undefined falls back to `Date`. */
 export type TimeZone = (wallMs: number) => number | undefined;
 
 let zone: TimeZone | undefined;

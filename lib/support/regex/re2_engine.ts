@@ -24,7 +24,7 @@ export interface ExpressionLimits {
   readonly lengthMax: number;
   /** The maximum sum of {@linkcode effortOf} for all regular expressions of one request. */
   readonly effortMax: number;
-  /** The part of the agent's time that regular expressions can take on average, between 0 and 1. */
+  /** The average fraction of the agent's time that regular expressions may use, between 0 and 1. */
   readonly timeShare: number;
 }
 

@@ -51,7 +51,7 @@ export class Re2Matcher implements RegexMatcher {
   }
 }
 
-/** Compares equal texts once, because the members of a large cluster share a few values of a tag. */
+/** Matches each distinct text only once, because even in a large cluster, a tag has only a few distinct values. */
 function matchAll(expressions: Expressions, expression: string, texts: readonly string[]): boolean[] {
   const compiled = expressions.compile(expression, expression);
   const results = new Map<string, boolean>();
