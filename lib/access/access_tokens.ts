@@ -10,9 +10,9 @@ export interface AccessToken {
   readonly token: string;
 }
 
-/** The token that gives every client its rights if no tokens are configured. */
+/** The implicit token that every client gets if no tokens are configured. */
 const NO_TOKEN: AccessToken = { name: "", role: "admin", token: "" };
-/** Takes its place in an agent that has issued tokens. */
+/** Used instead of {@linkcode NO_TOKEN} once the agent has issued tokens. */
 const GUEST: AccessToken = { name: "", role: "guest", token: "" };
 
 /**
@@ -29,7 +29,7 @@ export class AccessTokens {
     this.#tokens = tokens;
   }
 
-  /** Creates an object with one token of the role `admin`, or without tokens if `token` is "". */
+  /** Creates an instance with a single `admin` token, or with no tokens if `token` is "". */
   static of(token: string): AccessTokens {
     return new AccessTokens(token === "" ? [] : [{ name: "rpc_auth", role: "admin", token }]);
   }
@@ -45,7 +45,7 @@ export class AccessTokens {
     return this.initial === NO_TOKEN;
   }
 
-  /** Adds the tokens that the agent has made for `token_dir`. They outlast each reload. */
+  /** Adds the tokens that the agent generated for `token_dir`. They survive reloads. */
   issue(tokens: readonly AccessToken[]): void {
     this.#issued = tokens;
   }

@@ -5,11 +5,11 @@
 import { attempt } from "../base/attempt.ts";
 import { ADDRESS_FILE, type TokenHost } from "./token_files.ts";
 
-/** Chooses the plain service where a name is expected. */
+/** The cluster name that selects the plain `serf` service. */
 export const DEFAULT_CLUSTER = "default";
 export const DEFAULT_RPC_ADDRESS = "127.0.0.1:7373";
 
-/** Such a name needs no quotes in a shell, and no escapes in the name of a unit. */
+/** Matches valid cluster names, which need no quoting in a shell and no escaping in a unit name. */
 const NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/;
 export const NAME_RULE =
   "The name of a cluster has 1 to 32 small letters, digits, '-' and '_', and begins with a letter or a digit";
@@ -31,12 +31,12 @@ export function configDirectory(cluster: string): string {
   return `/etc/${unitOf(cluster)}`;
 }
 
-/** systemd removes it when the agent ends. */
+/** systemd removes this directory when the agent exits. */
 export function runtimeDirectory(cluster: string): string {
   return `/run/${unitOf(cluster)}`;
 }
 
-/** True if systemd runs on this host, and has the unit `serf`. An agent that is started by hand would take its ports. */
+/** True if this host runs systemd and has the `serf` unit. An agent started by hand would take that unit's ports. */
 export function hasServiceUnit({ files }: TokenHost): boolean {
   const exists = (path: string) => attempt(() => files.stat(path)) !== undefined;
   return exists("/run/systemd/system") &&
@@ -50,7 +50,7 @@ export function namedClusters({ files }: TokenHost): string[] {
   return names.filter(isClusterName).sort();
 }
 
-/** The RPC address that the agent of a cluster has published; undefined if that agent does not run. */
+/** The RPC address published by a cluster's agent; undefined if that agent is not running. */
 export function publishedAddress(cluster: string, { files }: TokenHost): string | undefined {
   const path = `${runtimeDirectory(cluster)}/${ADDRESS_FILE}`;
   return attempt(() => files.stat(path) && files.readText(path).trim()) || undefined;

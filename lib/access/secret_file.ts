@@ -2,7 +2,7 @@
 import type { Files } from "../platform/platform.ts";
 
 /**
- * Reads a secret without the white space around it, because most programs write a line end after it.
+ * Reads a secret and trims whitespace, because most programs add a trailing newline.
  * @throws {Error} `open P: no such file or directory`, `P is empty`. The message never contains the secret.
  */
 export function readSecretFile(path: string, files: Pick<Files, "readText">): string {

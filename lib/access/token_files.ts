@@ -59,13 +59,14 @@ export function issuerAddress(host: TokenHost): string | undefined {
   return readFile(host, ADDRESS_FILE);
 }
 
-/** Returns the best token that this user can read. */
+/** Returns the most privileged token that this user can read. */
 export function findToken(host: TokenHost): FoundToken | undefined {
   const address = issuerAddress(host);
   if (address === undefined) return undefined;
   for (const { name } of TOKEN_FILES) {
     const token = readFile(host, name);
-    // The agent's user can put a link here. Without this test, root would send it any file, such as /etc/shadow.
+    // The agent's user could plant a symlink here. Without this check, root could be tricked into sending the agent any
+    // file, such as /etc/shadow.
     if (token?.startsWith(TOKEN_PREFIX)) return { token, address };
   }
   return undefined;
