@@ -7,7 +7,7 @@ import type { CopyCounter } from "../../report/member_history.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
 
-/** A count reads all members, so the hosts that leave within this time share one. */
+/** Counting scans all members, so hosts that leave within this time share the same count. */
 const SHARED_MS = 1_000;
 
 export function copyCounter(serf: Serf, clock: Clock): CopyCounter {
