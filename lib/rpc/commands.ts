@@ -267,8 +267,8 @@ export const RPC_COMMANDS = {
   },
   /**
    * Deletes this host's record of a deployment. Used by `serf app`. `Command` must identify a handler that ran the
-   * deployment on this host. If it does not, the record is kept and the result is false.
-   * With `KeepHistory`, the host only repeats its catch-up. Agents before version 1.9.0 ignore that field.
+   * deployment on this host. If it does not, the record is kept and the result is false. With `KeepHistory`, the host
+   * keeps its past runs and just catches up again. Agents before version 1.9.0 ignore that field.
    */
   "deployed-forget": {
     role: "admin",
