@@ -22,8 +22,8 @@ export interface AccessRules {
   /** The configured tokens. If there are any, each request needs a token, except for public routes. */
   readonly access: AccessTokens;
   /**
-   * The names that the header `Host` may have, in lower case. IP addresses and `localhost` are always accepted. If
-   * clients need a token, every name is accepted. Health checks always accept every name.
+   * The hostnames allowed in the `Host` header, in lowercase. IP addresses and `localhost` are always allowed. The
+   * header is not checked if clients need a token, or for health checks.
    */
   readonly names: readonly string[];
   /** Logs refused tokens and requests. */
@@ -44,16 +44,15 @@ export function checkAccess(
 ): AccessToken | undefined {
   const host = headers.get("host") ?? "";
   const isFromOwnPage = [null, `http://${host}`, `https://${host}`].includes(headers.get("origin"));
-  // If a page loads an image or follows a link, the browser sends no `Origin` header. But most browsers send
-  // `Sec-Fetch-Site`.
+  // Browsers omit `Origin` when they load an image or follow a link, but most of them do send `Sec-Fetch-Site`.
   const isFromOwnSite = ["same-origin", "none", null].includes(headers.get("sec-fetch-site"));
   if (!isFromOwnPage || !isFromOwnSite && isPublic !== true) {
     throw new HttpError(403, "Cross-site requests are not allowed.");
   }
   const sent = sentToken(headers);
   const token = access.isOpen ? access.initial : access.find(sent);
-  // The Host header is checked only for a client that is accepted without a token, because a page of another site has
-  // none. A request without a Host header is accepted, because it does not come from a browser.
+  // Only check the `Host` header of clients that get in without a token, because a cross-site page cannot have one.
+  // Accept requests with no `Host` header, because they do not come from a browser.
   if (token?.token === "" && isProbe !== true && host !== "" && !isOwnName(host, names)) {
     throw new HttpError(403, "The Host header must be an IP address, localhost, or the name in http_addr.");
   }
@@ -77,7 +76,7 @@ export function checkAccess(
   return token;
 }
 
-/** Returns the token in the header `Authorization`; "" if there is none. */
+/** Returns the token from the `Authorization` header, or "" if there is none. */
 export function sentToken(headers: Headers): string {
   return /^Bearer +(.*)$/i.exec(headers.get("authorization") ?? "")?.[1] ?? "";
 }

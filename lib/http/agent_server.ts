@@ -11,7 +11,7 @@ import { HttpServer } from "./http_server.ts";
 import { processMetrics } from "./process_metrics.ts";
 
 /**
- * Starts the HTTP server of an agent that has the option `http_addr`.
+ * Starts the agent's HTTP server on `http_addr`.
  * @throws {Error} with the same text as Go: `listen tcp 127.0.0.1:7380: bind: address already in use`.
  */
 export async function serveAgent(agent: Agent, platform: Platform, dns?: DnsCounters): Promise<HttpServer> {

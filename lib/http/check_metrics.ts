@@ -5,10 +5,10 @@ import type { ServiceCheck } from "../report/service_checks.ts";
 import { clusterServices, type FailedRuns, type Service } from "../report/services.ts";
 import type { Labelled, Metrics } from "./metric_text.ts";
 
-/** The maximum number of services that have metrics. Other members choose their names. */
+/** The maximum number of services to export metrics for. A limit is needed because other members choose the names. */
 const SERVICES_MAX = 256;
 
-/** Both come from gossip. A cluster without services, or without failed runs, lacks the metric for them. */
+/** Builds the metrics for service copies and failed runs from gossip. Each is omitted if it has no values. */
 export function serviceMetrics(report: AgentReport): Metrics {
   const { services, failedRuns = [] } = clusterServices(report);
   return {
@@ -33,7 +33,7 @@ function copyMetrics(services: readonly Service[]): Metrics {
   return services.length === 0 ? {} : { serf_service_copies: [about, { by: ["service", "state"], values }] };
 }
 
-/** A host that has deployed nothing lacks this metric. */
+/** The metric is omitted if nothing has been deployed on this host. */
 export function deployedMetrics({ deployed = [] }: AgentReport): Metrics {
   const values = deployed.map(({ name, version = "", state }) =>
     [[name.toWellFormed(), version, state], 1] as const
@@ -79,8 +79,8 @@ export function checkMetrics({ serviceChecks = [], drainedAtMs }: AgentReport): 
 }
 
 /**
- * Shortens a reason such as `exit status 3: no room` to its first part, and `dial tcp ...: connection refused` to its last.
- * The rest can differ in each run, and each new text would be a new time series.
+ * Shortens a reason such as `exit status 3: no room` to its first part, and `dial tcp ...: connection refused` to its
+ * last. The rest can vary from run to run, and each distinct label would create a new time series.
  */
 function causeOf(reason: string): string {
   return reason.split(": ").at(reason.startsWith("dial ") ? -1 : 0)!.toWellFormed();

@@ -64,9 +64,9 @@ export interface NewEvent {
 export interface NewQuery {
   readonly name: string;
   readonly payload: Uint8Array;
-  /** The names of the members that are asked; empty for all members. */
+  /** The names of the members to query. An empty list selects all members. */
   readonly nodes: readonly string[];
-  /** Regular expressions by the name of the tag. A member is asked only if its tags match all expressions. */
+  /** Maps tag names to regular expressions. A member is queried only if its tags match all of them. */
   readonly tags: ReadonlyMap<string, string>;
   /** How long to wait for responses; 0 for the agent's default. */
   readonly timeoutMs: number;
@@ -77,20 +77,20 @@ export interface QueryResult {
   readonly type: "ack" | "response" | "done";
   readonly from: string;
   readonly payload: Uint8Array;
-  /** With `done`: the members whose responses were lost, each with the reason. */
+  /** Maps each member whose response was lost to the reason. Present only in the `done` result. */
   readonly lost?: ReadonlyMap<string, string> | undefined;
 }
 
 /** The functions through which the HTTP server reads and changes the cluster. */
 export interface ClusterSource {
   report(): Promise<AgentReport>;
-  /** @param name of one service, with the reasons of its failures; "" for all. */
+  /** @param name a service name, or "" for all services. Failure reasons are included only for a single service. */
   services(name: string): Promise<Services>;
   /** @returns why the agent is not ready, such as `The agent has not joined its cluster yet.`; "" if it is ready. */
   readiness(): Promise<string>;
   /**
    * Searches for problems in the cluster, as `serf doctor` does. Takes at most 10 s.
-   * @param all true: each of the other agents checks its links to many members. false: to only a few members.
+   * @param all true to have each of the other agents test its links to many members instead of just a few.
    */
   diagnose(all: boolean, options?: { readonly forGuest?: boolean }): Promise<Diagnosis>;
   /** Finds out what happened in the cluster, as `serf history` does. Takes at most 4 s. */
@@ -115,7 +115,7 @@ export interface ClusterSource {
   };
   /**
    * Sends a query, and calls `onResult` for each result.
-   * @returns a function that cancels the query. `onResult` is then not called any more, not even with `done`. Over RPC,
+   * @returns a function that cancels the query. After that, `onResult` is never called, not even with `done`. Over RPC,
    *   the returned function does nothing.
    */
   sendQuery(query: NewQuery, onResult: (result: QueryResult) => void): Promise<() => void>;

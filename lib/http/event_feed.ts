@@ -24,8 +24,8 @@ export class EventFeed {
   }
 
   /**
-   * Adds a stream. When the promise has resolved, the stream receives all further events. Rejects if the agent refuses
-   * the subscription or cannot be reached.
+   * Adds a stream. Once the promise resolves, the stream receives every new event. Rejects if the agent refuses the
+   * subscription or cannot be reached.
    */
   async add(stream: ServerSentEvents): Promise<void> {
     this.#streams.add(stream);
@@ -47,7 +47,7 @@ export class EventFeed {
     this.#subscription = undefined;
   }
 
-  /** Ends all streams. The clients then connect again by themselves. */
+  /** Closes all streams. Clients then reconnect automatically. */
   close(): void {
     for (const stream of [...this.#streams]) stream.close();
   }

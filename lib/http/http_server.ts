@@ -27,19 +27,13 @@ import { type ApiContext, EVENTS_TYPE, findRoute, JSON_TYPE, jsonResponse, textR
 import { ROUTES } from "./routes.ts";
 import { ServerSentEvents } from "./server_sent_events.ts";
 
-/**
- * The time limit for receiving a request. A second limit of the same length applies to the answer, except for event
- * streams.
- */
+/** The timeout for receiving a request. Responses other than event streams get a separate timeout of the same length. */
 const TIMEOUT_MS = 30_000;
-/**
- * How long the server reuses a diagnosis, a history or a list of keys. Creating a new one causes requests to other
- * members.
- */
+/** How long the server caches a diagnosis, history or key list. Refreshing one requires requests to other members. */
 const SHARED_MS = 10_000;
 /**
- * The maximum total size of the answers that clients have not read yet, in bytes. Above this size, the clients with the
- * oldest unread answers are disconnected.
+ * The maximum total size of unread responses, in bytes. Above this limit, the server disconnects the clients with the
+ * oldest unread responses.
  */
 const UNREAD_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -49,7 +43,7 @@ export interface HttpServerOptions extends AccessRules {
   readonly host: string;
   /** The port on which the server listens; 0 for any free port. */
   readonly port: number;
-  /** Returns text that is added to the answer to `GET /metrics`. */
+  /** Returns extra metrics to append to the `GET /metrics` response. */
   readonly metrics?: () => Promise<string>;
   /** Called with the token of a request before the token is checked. It can add the token to `access`. */
   readonly admit?: (token: string) => Promise<void>;
@@ -66,11 +60,11 @@ export class HttpServer {
   readonly #context: ApiContext;
   readonly #guestContext: ApiContext;
   /**
-   * The maximum number of event streams. A further stream replaces the oldest. Only a quarter of all connections can be
-   * streams, because each stream can need a megabyte of memory.
+   * The maximum number of event streams. At the limit, a new stream evicts the oldest. Only a quarter of all
+   * connections can be streams, because each stream can use a megabyte of memory.
    */
   readonly #streamsMax: number;
-  /** The open event streams with the tokens of their clients, the oldest first. At most #streamsMax entries. */
+  /** Maps each open event stream to its client's token, oldest first. At most #streamsMax entries. */
   readonly #streams = new Map<ServerSentEvents, AccessToken>();
   #listener!: HttpListener;
 
@@ -137,7 +131,7 @@ export class HttpServer {
     this.#listener.close();
   }
 
-  /** Ends the streams of clients with a token that is not configured any more. */
+  /** Closes the streams of clients whose token is no longer valid. */
   #onTokensReplaced(): void {
     for (const [stream, token] of [...this.#streams]) {
       if (!this.#options.access.isValid(token)) stream.abort();
@@ -159,7 +153,7 @@ export class HttpServer {
   }
 
   async #route(request: Request, drop: () => void, remote: string): Promise<Response> {
-    // The client can send an invalid host, for which `new URL` would throw. So the host is replaced.
+    // Replace the host, because `new URL` would throw if the client sent an invalid one.
     const { pathname, searchParams } = new URL(request.url.replace(/^https?:\/\/[^/]*/, "http://localhost"));
     const isRead = request.method === "GET" || request.method === "HEAD";
     if (isRead && (pathname === "/" || pathname === "/ui")) return dashboardRedirect();
@@ -180,7 +174,7 @@ export class HttpServer {
     return jsonResponse(guestView(route.schema!, await response.json()), response.status);
   }
 
-  /** Closes the oldest stream, whose client may have disconnected without notice. A guest can replace only a guest. */
+  /** Evicts the oldest stream, since its client may be gone. Guests go first, and can only evict other guests. */
   #makeRoomFor(token: AccessToken): void {
     const streams = [...this.#streams];
     const ofGuest = streams.find(([, { role }]) => role === "guest");
@@ -207,7 +201,7 @@ export class HttpServer {
   }
 }
 
-/** Leads from `/` and `/ui` to `/ui/`. The relative path also works behind a proxy that adds a prefix. */
+/** Redirects `/` and `/ui` to `/ui/`. The relative path also works behind a proxy that adds a prefix. */
 function dashboardRedirect(): Response {
   const response = textResponse("", 302);
   response.headers.set("location", "ui/");
@@ -215,8 +209,8 @@ function dashboardRedirect(): Response {
 }
 
 /**
- * Returns a function that calls `make`, and returns the result. Until {@linkcode SHARED_MS} after the call of `make`,
- * further calls return the same result. After a failure, the next call tries again.
+ * Wraps `make` in a function that caches each result for {@linkcode SHARED_MS} from the start of the call. Failures are
+ * not cached.
  */
 function shared<T>(clock: Pick<Clock, "nowMs">, make: () => Promise<T>): () => Promise<T> {
   let madeAtMs = -Infinity;
@@ -243,7 +237,10 @@ function sharedDiagnosis(
   return (all) => all ? ofAllLinks() : ofSomeLinks();
 }
 
-/** Like {@linkcode shared}, for the last query: after a restart of the agent, all open dashboards ask for the same. */
+/**
+ * Like {@linkcode shared}, but caches only the most recent query. After an agent restart, all open dashboards send the
+ * same one.
+ */
 function sharedHistory(
   clock: Pick<Clock, "nowMs" | "wallMs">,
   source: Pick<ClusterSource, "history">,

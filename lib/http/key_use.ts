@@ -10,7 +10,7 @@ import type { KeyUse } from "./cluster_source.ts";
 /**
  * Describes which keys are in use. Replaces each key by its fingerprint, so that the keys stay secret.
  * @param report a report of the answering agent. If it has no keys, the cluster is not encrypted.
- * @param list asks all members for their keys. The result has the number of members that have each key, in base64.
+ * @param list asks all members for their keys. The result maps each base64 key to the number of members that have it.
  */
 export async function keyUse(
   { keys: [primary] }: AgentReport,

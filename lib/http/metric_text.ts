@@ -3,18 +3,18 @@ import { Histogram } from "../base/histogram.ts";
 
 /** A metric with several values, such as the number of members for each status. */
 export interface Labelled {
-  /** The name of the label, such as `status`. With several names, each value has a list of labels. */
+  /** The label name, such as `status`. If this is a list, each sample has a matching list of label values. */
   readonly by: string | readonly string[];
   readonly values: Iterable<readonly [label: string | readonly string[], value: number]>;
 }
 
 /**
- * Metrics by name, each with a description in one sentence. A name ends with the unit, if the value has one. Prometheus
- * uses seconds and bytes. A histogram has durations in milliseconds, which the text shows in seconds.
+ * Metrics keyed by name, each with a one-sentence description. A name ends with its unit, if any (Prometheus uses
+ * seconds and bytes). Histograms store milliseconds, but are exported in seconds.
  */
 export type Metrics = Readonly<Record<string, readonly [help: string, value: number | Labelled | Histogram]>>;
 
-/** Formats metrics. A metric is a histogram, a counter if its name ends in `_total`, or else a gauge. */
+/** Formats metrics. Apart from histograms, a metric is a counter if its name ends in `_total`, and a gauge otherwise. */
 export function metricsText(metrics: Metrics): string {
   return Object.entries(metrics).map(([name, [help, value]]) => {
     const type = value instanceof Histogram ? "histogram" : name.endsWith("_total") ? "counter" : "gauge";

@@ -7,7 +7,7 @@ import { JSON_TYPE, type Route } from "./route.ts";
 
 const ERROR = objectOf({ error: TEXT });
 
-/** The status codes that the document lists for every route. Some routes never answer with some of them. */
+/** The status codes that the document lists for every route, although not every route can return all of them. */
 const COMMON_STATUSES: Readonly<Record<string, string>> = {
   400: "The request is not valid.",
   401: "The token is missing or wrong.",

@@ -4,10 +4,10 @@ import { periodOf } from "../agent/history/point_in_time.ts";
 import { parseGoDuration } from "../base/go_duration.ts";
 import { HttpError } from "./http_error.ts";
 
-/** A request to another agent has space for a name of this length. */
+/** The maximum length of a member name, chosen so that the name fits in a request to another agent. */
 const NAME_CHARS_MAX = 512;
 
-/** @returns a function that is true for the tags that match all parameters `tag`. @throws {HttpError} 400. */
+/** @returns a predicate that tests a member's tags against every `tag` parameter. @throws {HttpError} 400. */
 export function tagFilter(query: URLSearchParams): (tags: Readonly<Record<string, string>>) => boolean {
   const wanted = query.getAll("tag").map((text): [string, string] => {
     const end = text.indexOf("=");
@@ -17,7 +17,7 @@ export function tagFilter(query: URLSearchParams): (tags: Readonly<Record<string
   return (tags) => wanted.every(([key, value]) => Object.hasOwn(tags, key) && tags[key] === value);
 }
 
-/** Reads the parameter `port`. @throws {HttpError} 400. */
+/** Parses the `port` parameter. @throws {HttpError} 400. */
 export function portNumber(query: URLSearchParams): number {
   const text = single(query, "port") ?? "";
   const port = Number(text);
@@ -25,7 +25,10 @@ export function portNumber(query: URLSearchParams): number {
   throw new HttpError(400, "The 'port' parameter must be a number from 1 to 65535.");
 }
 
-/** Reads the parameters `since`, `until` and `member`. The default is the last day. @throws {HttpError} 400. */
+/**
+ * Parses the `since`, `until` and `member` parameters. The period defaults to the last 24 hours.
+ * @throws {HttpError} 400.
+ */
 export function historyPeriod(query: URLSearchParams, nowMs: number): HistoryPeriod {
   refuseOthers(query, ["since", "until", "member"]);
   const since = single(query, "since");
@@ -60,8 +63,8 @@ export function single(query: URLSearchParams, name: string): string | undefined
 }
 
 /**
- * Returns the age of one end of a period in milliseconds, or 0 for a future time.
- * @param readMs the age that {@linkcode periodOf} has read. If it is NaN, the text can still be a duration such as `0`.
+ * Returns how long ago a period starts or ends, in milliseconds, or 0 if that time is in the future.
+ * @param readMs the age according to {@linkcode periodOf}. If it is NaN, `text` may still be a duration such as `0`.
  */
 function age(name: string, text: string | undefined, readMs: number): number {
   if (!Number.isNaN(readMs)) return Math.max(0, readMs);
@@ -69,7 +72,7 @@ function age(name: string, text: string | undefined, readMs: number): number {
     const ms = Math.round(parseGoDuration(text ?? ""));
     if (ms >= 0) return ms;
   } catch {
-    // The error below says what to write.
+    // Fall through to the error below, which explains the expected format.
   }
   throw new HttpError(
     400,

@@ -19,7 +19,7 @@ export function decodePayload(payload = ""): Uint8Array {
 /** Answers with status 400 if the agent refuses an event or a query, for example because of a large payload. */
 export function orRefuse<T>(sent: Promise<T>): Promise<T> {
   return sent.catch((error) => {
-    // `serf ui` cannot connect to the agent.
+    // These errors are not refusals. A TransportError means that `serf ui` cannot connect to the agent.
     if (error instanceof TransportError || error instanceof HttpError) throw error;
     throw new HttpError(400, errorText(error));
   });

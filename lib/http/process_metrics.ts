@@ -11,13 +11,16 @@ import { transferMetrics } from "./transfer_metrics.ts";
 
 const EVENT_TYPES = EVENT_KINDS.filter((kind) => kind !== "*");
 
-/** An older diagnosis is not shown, because its findings can be over. But it lasts until the next regular one. */
+/**
+ * How long a diagnosis is reported before its findings count as stale. If scheduled diagnoses are further apart than
+ * this, each is reported until the next one.
+ */
 const DIAGNOSIS_MS_MAX = 10 * 60_000;
-/** The time that a regular diagnosis has to end. */
+/** Extra time allowed for a scheduled diagnosis to finish. */
 const DIAGNOSIS_SLACK_MS = 60_000;
 const HOUR_MS = 3_600_000;
 
-/** @returns a function that returns the current values in the text format of Prometheus. */
+/** @returns a function that renders the current values in the Prometheus text format. */
 export function processMetrics(agent: Agent, platform: Platform, dns?: DnsCounters): () => Promise<string> {
   const startedAtMs = agent.reporter.startedAtMs;
   const events = new Map(EVENT_TYPES.map((type) => [type, 0]));

@@ -4,10 +4,7 @@ import type { AgentReport, HandlerReport, MemberReport } from "../report/report.
 import { checkMetrics, deployedMetrics, serviceMetrics } from "./check_metrics.ts";
 import { type Labelled, metricsText } from "./metric_text.ts";
 
-/**
- * The maximum number of members that have metrics of their own. Without this limit, Prometheus would need much memory
- * for a large cluster.
- */
+/** The maximum number of members with per-member metrics. This limits Prometheus's memory use in a large cluster. */
 const MEMBERS_MAX = 100;
 
 const STATUSES = ["alive", "leaving", "left", "failed"] as const;
@@ -15,9 +12,9 @@ const STATUSES = ["alive", "leaving", "left", "failed"] as const;
 /**
  * Derives metrics from an agent's report.
  * @param isReady whether `GET /readyz` answers with `ok`.
- * @param commands the configured event handlers. A report has only handlers that ran. But Prometheus does not see the
- *   first increase of a counter that did not exist before.
- * @returns text in the format of Prometheus.
+ * @param commands the configured event handlers. The report only lists handlers that have run, but a counter must
+ *   already exist for Prometheus to see its first increment.
+ * @returns the metrics in the Prometheus text format.
  */
 export function reportMetrics(
   report: AgentReport,
@@ -95,7 +92,7 @@ export function reportMetrics(
   });
 }
 
-/** Has no values if the state is unknown: `serf ui` can show an agent of an older version. */
+/** Returns no values if the state is unknown, which happens when `serf ui` is connected to an older agent. */
 function encryptionStates(report: AgentReport): Labelled {
   const actual = encryptionOf(report);
   const states = actual === "unknown" ? [] : ["none", "not_enforced", "enforced"];
@@ -103,9 +100,9 @@ function encryptionStates(report: AgentReport): Labelled {
 }
 
 /**
- * All members of a small cluster, so that their counters exist before the first failure. In a large one, the members
- * with the most failures and refutations, at most {@linkcode MEMBERS_MAX}. Prometheus accepts only valid Unicode,
- * so members with other names are left out.
+ * Selects the members that get per-member metrics. In a small cluster, all of them do, so that their counters exist
+ * before the first failure. In a large cluster, up to {@linkcode MEMBERS_MAX} members with the most failures and
+ * refutations do. Names that are not valid Unicode are skipped, because Prometheus rejects them.
  */
 function listedMembers(members: readonly MemberReport[]): MemberReport[] {
   const trouble = ({ failures, refutations }: MemberReport) => failures + refutations;

@@ -9,8 +9,8 @@ export const BODY_BYTES_MAX = 65_536;
 export type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Reads the JSON body of a request. Accepts only the content type of JSON. Browsers do not let a page of another site
- * send this type, so such a page cannot misuse the API.
+ * Reads a request's JSON body. Requiring the JSON content type stops other sites from misusing the API, because
+ * browsers do not allow that type in cross-site requests.
  * @throws {HttpError} 413 if the body is too large, 415 if the content type is not JSON, 400 if the body is not an
  *   object.
  */

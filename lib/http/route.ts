@@ -25,18 +25,18 @@ export interface ApiContext {
   history(query: URLSearchParams): Promise<ClusterHistory>;
   /** @returns the previous list of keys if it is recent, else a new one. */
   keys(): Promise<KeyUse>;
-  /** @returns all metrics in the text format of Prometheus. */
+  /** @returns all metrics in the Prometheus text format. */
   metrics(): Promise<string>;
   /** @returns the dashboard as HTML. */
   page(): Promise<Uint8Array<ArrayBuffer>>;
-  /** Sends all further events of the cluster to the stream. */
+  /** Forwards all new cluster events to the stream. */
   follow(stream: ServerSentEvents): Promise<void>;
 }
 
 /** A request to the HTTP API that has passed all checks. */
 export interface ApiCall {
   readonly context: ApiContext;
-  /** The values in the path, such as the value of `name` for `/v1/members/{name}`. */
+  /** The path parameters, such as `name` in `/v1/members/{name}`. */
   readonly path: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
   /** The fields of the body. They match the schema {@linkcode Route.body}. Empty for a route without a body. */
@@ -59,19 +59,18 @@ export interface Route {
   /** True for a health check. It reveals no secrets, so the `Host` header may have any name, such as a load balancer's. */
   readonly isProbe?: true;
   /**
-   * An RPC command with the same or a similar effect. A client needs a role that allows this command. If the field is
-   * missing, the client needs the role `admin`. Public routes do not use this field, because their clients need no
-   * role.
+   * The RPC command that most closely matches this route. The client's role must allow that command. If omitted, the
+   * route requires the `admin` role. Ignored for public routes, which require no role.
    */
   readonly command?: RpcCommand;
-  /** The parameters in the path and after the `?`, with their meaning. */
+  /** Descriptions of the path and query parameters, keyed by name. */
   readonly parameters?: Readonly<Record<string, string>>;
   readonly body?: Schema;
   /** Additional status codes of this route, with their meaning. */
   readonly statuses?: Readonly<Record<number, string>>;
-  /** The content type of the answer; JSON if it is missing. */
+  /** The content type of the response. Defaults to JSON. */
   readonly type?: string;
-  /** The schema of a JSON answer. It decides what a guest sees of it (guest_view.ts). */
+  /** The schema of a JSON response. It determines which parts guests can see (guest_view.ts). */
   readonly schema?: Schema;
   answer(call: ApiCall): Response | Promise<Response>;
 }
@@ -86,8 +85,7 @@ export function jsonResponse(value: unknown, status = 200): Response {
 
 export function textResponse(text: string, status = 200, type: string = TEXT_TYPE): Response {
   const body = new TextEncoder().encode(text);
-  // The server limits the total size of the answers that clients have not read yet (deno_http.ts). It takes the sizes
-  // from `content-length`.
+  // Set `content-length`, because the server relies on it to limit the total size of unread responses (deno_http.ts).
   return new Response(body, {
     status,
     headers: { "content-type": type, "content-length": `${body.length}` },

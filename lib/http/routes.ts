@@ -261,8 +261,8 @@ function memberFilter(query: URLSearchParams): (member: MemberReport) => boolean
 }
 
 /**
- * Creates the answer that contains the dashboard. The header `Content-Security-Policy` lets the page run only its own
- * scripts, and connect only to this server.
+ * Builds the dashboard response. The `Content-Security-Policy` header lets the page run only its own scripts, and
+ * connect only to this server.
  */
 function pageResponse(page: Uint8Array<ArrayBuffer>): Response {
   const policy =

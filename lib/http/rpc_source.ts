@@ -33,16 +33,16 @@ export interface ForeignAgent {
   diagnose(client: RpcClient, wallMs: number): Promise<Diagnosis>;
 }
 
-/** HashiCorp's agents have neither of these. Early versions of this program have only reports. */
+/** Optional agent features. HashiCorp's agents support neither, and our early versions support only reports. */
 type Ability = "reports" | "history";
 
-/** What is known about an agent ends with the connection, because another program can answer the next one. */
+/** Missing features are tracked per connection, because the next connection may reach a different agent. */
 interface Connection {
   readonly client: RpcClient;
   readonly lacks: readonly Ability[];
 }
 
-/** Asks an agent over RPC. Connects at the first request, and again after the connection was closed. */
+/** Calls an agent over RPC. Connects on the first request, and reconnects on demand if the connection closes. */
 export class RpcSource implements ClusterSource {
   readonly #connect: () => Promise<RpcClient>;
   readonly #clock: Pick<Clock, "wallMs">;
@@ -71,7 +71,7 @@ export class RpcSource implements ClusterSource {
       : clusterServices(report, name);
   }
 
-  /** An older agent would close the connection. */
+  /** Checks the agent's version first, because an older agent would close the connection on this command. */
   async deployed(name: string, withHistory: boolean): Promise<Deployed> {
     const { deployed } = await this.report();
     if (capabilityOf({ deployed }) < Capability.records) {
@@ -89,7 +89,9 @@ export class RpcSource implements ClusterSource {
     delete: async (name) => (await this.#newerClient()).deleteRetained(name),
   };
 
-  /** An older agent would close the connection at an unknown command. */
+  /**
+   * Returns the client if the agent is at least version 1.3.0. An unknown command would make an older agent disconnect.
+   */
   async #newerClient(): Promise<RpcClient> {
     if (hasCopies((await this.report()).members)) return await this.#client();
     throw new HttpError(
@@ -157,7 +159,7 @@ export class RpcSource implements ClusterSource {
     return () => {};
   }
 
-  /** Calls `ask` if the agent has the ability, else `instead`. */
+  /** Calls `ask` if the agent supports the feature, and falls back to `instead` otherwise. */
   async #ask<T>(
     ability: Ability,
     ask: (client: RpcClient) => Promise<T>,
@@ -170,7 +172,8 @@ export class RpcSource implements ClusterSource {
       return await ask(client);
     } catch (error) {
       if (!isUnsupported(error)) throw error;
-      // The agent closes the connection after an unknown command. Only a connection that follows at once inherits this.
+      // The agent disconnects after an unknown command. Reconnect now, and mark the feature as missing for the new
+      // connection only.
       if (this.#connection === connection || this.#connection === undefined) {
         this.#open(ability === "reports" ? ["reports", "history"] : [...lacks, ability]);
       }
@@ -201,7 +204,7 @@ export class RpcSource implements ClusterSource {
   }
 }
 
-/** Converts an event that the RPC command `stream` has sent. */
+/** Converts an event record from the `stream` RPC command. */
 function clusterEvent(record: EventRecord, atMs: number): SourceEvent {
   const type = record.get("Event");
   if (type === "user" || type === "query") {
@@ -221,7 +224,7 @@ function clusterEvent(record: EventRecord, atMs: number): SourceEvent {
   return { atMs, event: type as "member-join", members };
 }
 
-/** Only the reports of agents since version 1.3.0 have copies. */
+/** True if the report includes service copies, which agents report only from version 1.3.0 on. */
 function hasCopies(members: AgentReport["members"]): boolean {
   return members.some(({ copies }) => copies !== undefined);
 }

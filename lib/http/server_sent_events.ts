@@ -3,7 +3,7 @@
  * https://html.spec.whatwg.org/multipage/server-sent-events.html
  */
 
-/** The maximum number of bytes that wait to be sent to one client. At this limit, the client is disconnected. */
+/** The maximum number of bytes queued for one client. A client that reaches this limit is disconnected. */
 const WAITING_BYTES_MAX = 1 << 20;
 
 const encoder = new TextEncoder();
@@ -39,7 +39,7 @@ export class ServerSentEvents {
       },
       cancel: () => this.#end(),
     }, { highWaterMark: WAITING_BYTES_MAX, size: (chunk) => chunk.length });
-    // The client receives the headers of the answer only together with a first message.
+    // Send a message right away, because the response headers are not flushed until the first one.
     this.#controller.enqueue(KEEP_ALIVE);
     // Without the second header, nginx holds the events back until its buffer is full.
     this.response = new Response(body, {

@@ -13,8 +13,9 @@ import { portNumber, refuseOthers, single, tagFilter } from "./parameters.ts";
 export const TARGETS = listOf(objectOf({ targets: listOf(TEXT), labels: mapOf(TEXT) }));
 
 /**
- * Lists the members that match all parameters `tag`, each at the port `port`, or their copies of a service. Failed members are included, because
- * Prometheus raises no alert for a target that disappears. Members that left on purpose are not.
+ * Lists the members that match every `tag` parameter, using the given `port`. With `service`, lists their copies of
+ * that service instead. Failed members are included, because Prometheus does not alert on a target that disappears.
+ * Members that left gracefully are omitted.
  * @throws {HttpError} 400.
  */
 export function targetsOf(members: readonly MemberReport[], query: URLSearchParams): Of<typeof TARGETS> {
@@ -27,7 +28,7 @@ export function targetsOf(members: readonly MemberReport[], query: URLSearchPara
   return members.filter(isWanted).flatMap((member) => {
     const { host } = splitHostPort(member.address);
     const labels = labelsOf(member);
-    // An agent can know a member whose address it has not heard yet.
+    // The agent may not know the member's address yet.
     if (parseIp(host) === undefined) return [];
     if (service === undefined) return { targets: [joinHostPort(host, port!)], labels };
     return (servicesOf([member], service).services[0]?.copies ?? []).flatMap(
@@ -43,8 +44,9 @@ export function targetsOf(members: readonly MemberReport[], query: URLSearchPara
 }
 
 /**
- * Prometheus drops labels that begin with `__meta_` after its relabelling. So a member cannot choose labels such as
- * `job` or `__scheme__` with its tags, and a changed tag doesn't start a new time series.
+ * Builds a member's labels. They all start with `__meta_`, so Prometheus drops them after relabelling. This keeps a
+ * member from setting labels such as `job` or `__scheme__` through its tags, and a tag change from starting a new time
+ * series.
  */
 function labelsOf({ name, status, tags }: MemberReport): Record<string, string> {
   const ofTags = Object.entries(tags).map(([key, value]) => {

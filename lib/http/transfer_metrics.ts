@@ -2,7 +2,7 @@
 import type { FileSets } from "../transfer/file_sets.ts";
 import type { Metrics } from "./metric_text.ts";
 
-/** @param sets undefined for an agent that has had no files, which has none of these metrics. */
+/** @param sets undefined if the agent has never had any files, in which case there are no metrics. */
 export function transferMetrics(sets: FileSets | undefined): Metrics {
   if (sets === undefined) return {};
   const { sentBytes, receivedBytes, rejectedPieces, damagedPieces, refusedRequests } = sets.counters;

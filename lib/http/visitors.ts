@@ -11,11 +11,11 @@ import type { RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError, RpcErrorText } from "../rpc/rpc_error.ts";
 import { HttpError } from "./http_error.ts";
 
-/** The maximum number of logins that run at the same time. Anybody who can reach the page can start one. */
+/** The maximum number of concurrent logins. Anyone who can reach the page can start one. */
 const LOGINS_MAX = 8;
 
 export class Visitors {
-  /** The command's own token, and those of the admitted visitors. */
+  /** The token passed to `serf ui`, plus the tokens of authenticated visitors. */
   readonly access: AccessTokens;
   readonly #own: AccessToken;
   readonly #connect: (token: string) => Promise<RpcClient>;
@@ -25,7 +25,7 @@ export class Visitors {
   readonly #logins = new Map<string, Promise<void>>();
 
   /**
-   * @param own the token that gives all rights of the command. It is not "".
+   * @param own the token that grants the full privileges of `serf ui`. Must not be empty.
    * @param connect opens a connection to the agent with a token.
    */
   constructor(own: string, connect: (token: string) => Promise<RpcClient>) {
@@ -36,7 +36,7 @@ export class Visitors {
 
   /**
    * Adds a token to {@linkcode access} if the agent accepts it.
-   * @throws {HttpError} 503 if the agent cannot be asked. The token may be right then.
+   * @throws {HttpError} 503 if the agent cannot be asked, in which case the token may still be valid.
    */
   async admit(token: string): Promise<void> {
     if (token === "" || this.access.find(token) !== undefined) return;
@@ -61,7 +61,7 @@ export class Visitors {
     const visitor: AccessToken = { name: "visitor", role: "read", token };
     this.#admitted.add(visitor);
     this.#update();
-    // The connection stays open, because the agent closes it when a reload removes the token.
+    // Keep the connection open to detect revocation: the agent closes it when a reload removes the token.
     void client.closed.then(() => {
       this.#admitted.delete(visitor);
       this.#update();
