@@ -4,7 +4,7 @@ import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../bas
 import { shellCommand } from "../base/shell_command.ts";
 import { INSTALLATION, KEPT_SET } from "./installations.ts";
 
-/** The last run of a retained event on a host, which has failed. */
+/** A retained event whose last run on this host failed. */
 const FAILED_RUN = objectOf({
   name: TEXT,
   atMs: NUMBER,
@@ -24,11 +24,11 @@ export type FailedRun = Of<typeof FAILED_RUN>;
 const DEPLOYED_VERSION = objectOf({ name: TEXT, version: TEXT, state: TEXT }, ["version"]);
 export type DeployedVersion = Of<typeof DEPLOYED_VERSION>;
 
-/** A catch-up that has waited for its files since `atMs`, and why they do not come. */
+/** A catch-up that has been waiting for its files since `atMs`, and the reason they have not arrived. */
 const AWAITED = objectOf({ name: TEXT, atMs: NUMBER, failure: FAILURE });
 export type AwaitedReport = Of<typeof AWAITED>;
 
-/** A service that the first deployment of `name` is to start. */
+/** A service that is expected to start when `name` is first deployed. */
 const UNDEPLOYED_SERVICE = objectOf({ service: TEXT, name: TEXT });
 export type UndeployedService = Of<typeof UNDEPLOYED_SERVICE>;
 
@@ -49,7 +49,7 @@ export const DEPLOYMENT_FIELDS = {
     listOf(INSTALLATION),
     "Up to 16 events that have run here. Omitted if empty, and before version 1.6.0.",
   ),
-  /** This field and the next three exist only for some seconds after a diagnosis has asked for them. */
+  /** This field and the next three are present only for a few seconds after a diagnosis requests them. */
   keptSets: described(listOf(KEPT_SET), "The files of the retained versions and rollback targets."),
   unremovedCopies: described(
     listOf(objectOf({ path: TEXT, failure: FAILURE })),
@@ -78,7 +78,10 @@ export type DeploymentReport = {
   readonly [Key in keyof typeof DEPLOYMENT_FIELDS]?: Of<typeof DEPLOYMENT_FIELDS[Key]>;
 };
 
-/** The rollback command that all advice suggests. @param flags as they are typed, such as `-node` and `-tag`. */
+/**
+ * Builds the rollback command to suggest to the user.
+ * @param flags command-line flags to include verbatim, such as `-node` and `-tag`.
+ */
 export function rollbackCommand(name: string, flags: readonly string[] = []): string {
   return shellCommand(["serf rollback", ...flags].join(" "), { name });
 }

@@ -25,7 +25,7 @@ const RUN_FAILURE = objectOf({
 }, ["isRefused", "passedAtMs"]);
 export type RunFailure = Of<typeof RUN_FAILURE>;
 
-/** A name that has run on a host. */
+/** The deployment state of an event that has run on a host. */
 export const INSTALLATION = objectOf({
   name: TEXT,
   services: described(listOf(TEXT), "The services that its handlers deploy."),

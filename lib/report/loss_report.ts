@@ -2,13 +2,13 @@
 import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
 /**
- * Where events were lost: before the agent, before its handlers, or before its RPC clients. Each kind is also the code
- * of a finding, and a kind of the history.
+ * Where events were lost: on the way to the agent, to its handlers, or to its RPC clients. These names also serve as
+ * finding codes and as history entry kinds.
  */
 export const LOSS_KINDS = ["events-missed", "runs-dropped", "stream-dropped"] as const;
 export type LossKind = typeof LOSS_KINDS[number];
 
-/** The losses of one kind that followed each other without a break of an hour. */
+/** A series of losses of one kind, each less than an hour after the previous one. */
 export const LOSS = objectOf({
   kind: described(TEXT, `One of ${LOSS_KINDS.join(", ")}. Later versions can add kinds.`),
   beginMs: described(NUMBER, "The time of the first loss, in milliseconds since the Unix epoch."),

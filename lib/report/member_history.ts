@@ -26,7 +26,7 @@ const ACCUSERS_MAX = 4;
 const SENDERS_MAX = 16;
 const CONFLICTS_MAX = 16;
 const RETURNS_MAX = 16;
-/** This many members are enough for a median. Reading all members of a large cluster would delay the agent's acks. */
+/** The sample size for the median. Scanning every member of a large cluster would delay the agent's acks. */
 const TYPICAL_MEMBERS_MAX = 32;
 /** The value of a time field if its event has never happened. */
 const NEVER = -1;
@@ -34,7 +34,7 @@ const NEVER = -1;
 /** The fields of a {@linkcode MemberReport} that come from the history. */
 export type MemberPast = Omit<MemberReport, "name" | "address" | "status" | "tags" | "protocol">;
 
-/** For each service of a member that is leaving, counts the copies in the cluster, including its own. */
+/** Counts the cluster's copies of each service that a departing member runs, including that member's copies. */
 export type CopyCounter = (leaver: string) => MemberReport["copiesAtLeave"];
 
 class MemberRecord {
@@ -62,8 +62,7 @@ class Problems {
   tcpError = "";
   copiesAtLeave: MemberReport["copiesAtLeave"] = undefined;
   /**
-   * The members that suspected this member, the newest first. Here, `atMs` is a time of the monotonic clock. At most
-   * ACCUSERS_MAX entries.
+   * The members that suspected this member, newest first. Here, `atMs` is monotonic time. At most ACCUSERS_MAX entries.
    */
   accusers: readonly Accuser[] = [];
 }
@@ -72,7 +71,7 @@ const NO_RECORD = new MemberRecord();
 const NO_PROBLEMS = new Problems();
 
 export class MemberHistory implements MemberObserver {
-  /** Who has sent how many user events, and how many queries. */
+  /** The counts of user events and queries, by sender. */
   readonly events: Traffic;
   readonly queries: Traffic;
   /** Set once the member list exists. */
@@ -81,13 +80,13 @@ export class MemberHistory implements MemberObserver {
   // At most one entry for each member in the member list.
   readonly #records = new Map<string, MemberRecord>();
   /**
-   * The last SENDERS_MAX senders of packets that no key decrypts, by host. The sender of the newest packet is the last
-   * entry. Here and in the next field, `atMs` is a time of the monotonic clock.
+   * The last SENDERS_MAX senders of undecryptable packets, keyed by host, most recent last. Here and in the next field,
+   * `atMs` is monotonic time.
    */
   readonly #undecryptable = new Map<string, UndecryptableSender>();
   /** Names that two hosts use, the newest last. At most CONFLICTS_MAX entries; the oldest is removed first. */
   readonly #conflicts = new Map<string, NameConflict>();
-  /** The newest last. At most SENDERS_MAX entries. `atMs` is a time of the monotonic clock. */
+  /** Newest last, at most SENDERS_MAX entries. `atMs` is monotonic time. */
   readonly #refusals = new Map<string, Refusal>();
   readonly #pings = new PingLog();
   readonly #onConflict: (conflict: NameConflict) => void;
@@ -119,8 +118,8 @@ export class MemberHistory implements MemberObserver {
   }
 
   /**
-   * The members that left while this one was away did not count its copies. They take over its counts, so that its return
-   * is not mistaken for their replacement.
+   * Passes a returning member's copy counts on to the members that left while it was away. Their own counts omit its
+   * copies, so it would otherwise be mistaken for their replacement.
    */
   #passOnCopyCounts(returning: MemberRecord): void {
     const counts = new Map(Object.entries(returning.problems?.copiesAtLeave ?? {}));
@@ -150,7 +149,7 @@ export class MemberHistory implements MemberObserver {
     if (!isAdvertised) problemsOf(record).seenFrom = from.toString();
     else if (record.problems?.seenFrom) {
       record.problems.seenFrom = "";
-      // Its address was corrected. With the wrong one, it has failed and returned without a restart.
+      // The member's address was corrected. Forget its recoveries, which were due to the wrong address, not restarts.
       record.problems.returnsMs = [];
     }
   }
@@ -197,7 +196,7 @@ export class MemberHistory implements MemberObserver {
     const known = this.#undecryptable.get(from.host);
     const sender: UndecryptableSender = {
       address: from.toString(),
-      // Once this field is true, it stays true: later packets of the sender can look encrypted, although they are not.
+      // This flag is sticky, because the sender's later packets can look encrypted even though they are not.
       isUnencrypted: isUnencrypted || known?.isUnencrypted === true,
       packets: 1 + (known?.packets ?? 0),
       atMs: this.#nowMs(),
@@ -286,7 +285,7 @@ export class MemberHistory implements MemberObserver {
     return median(knownUs) / 1_000;
   }
 
-  /** Senders of packets that no key decrypts, the newest first. */
+  /** The senders of undecryptable packets, newest first. */
   get undecryptable(): UndecryptableSender[] {
     return this.#newestFirst(this.#undecryptable);
   }
@@ -301,7 +300,7 @@ export class MemberHistory implements MemberObserver {
     return this.#newestFirst(this.#conflicts);
   }
 
-  /** The pings of the last minutes, by member. */
+  /** The pings from the last few minutes, grouped by member. */
   get pings(): PingReport[] {
     return this.#pings.reports(this.#nowMs());
   }

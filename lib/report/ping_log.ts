@@ -1,14 +1,14 @@
 /** Records which of the failure detector's pings were answered. `serf doctor` uses this log to detect packet loss. */
 import type { PingReport } from "./report.ts";
 
-/** Older pings say nothing about the present. */
+/** How long a ping stays relevant. Older pings say nothing about current packet loss. */
 const MEMORY_MS = 180_000;
-/** A node with the profile `lan` sends fewer pings than this within {@linkcode MEMORY_MS}. */
+/** A node with the `lan` profile sends fewer pings than this within {@linkcode MEMORY_MS}. */
 const PINGS_MAX = 256;
 
 interface Ping {
   readonly to: string;
-  /** A time of the monotonic clock. */
+  /** When the ping was recorded, on the monotonic clock. */
   readonly atMs: number;
   readonly isLost: boolean;
 }
@@ -22,12 +22,12 @@ export class PingLog {
     if (this.#pings.length > PINGS_MAX) this.#pings.shift();
   }
 
-  /** Forgets the pings to a member that has failed or left. The last ones were lost because it did not run. */
+  /** Forgets the pings to a member that failed or left. The last few were lost only because it was not running. */
   forget(member: string): void {
     this.#pings = this.#pings.filter(({ to }) => to !== member);
   }
 
-  /** The pings of the last minutes, by member. */
+  /** The pings from the last few minutes, grouped by member. */
   reports(nowMs: number): PingReport[] {
     const recent = this.#pings.filter(({ atMs }) => nowMs - atMs < MEMORY_MS);
     return Array.from(Map.groupBy(recent, ({ to }) => to), ([to, pings]) => {

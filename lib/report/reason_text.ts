@@ -3,10 +3,13 @@ import type { MemberStatusName } from "../base/member_observer.ts";
 import type { ReasonKind, StatusReason } from "../base/status_reason.ts";
 import { durationText } from "../base/human_text.ts";
 
-/** A longer name is cut, so that the end of the text still fits into an entry of the history. */
+/** Longer names are truncated, so that the rest of the message still fits in a history entry. */
 const NAME_CHARS_MAX = 64;
 
-/** What has ended a member. `by` is a member's name, never "this agent": others show the text in their history. */
+/**
+ * Explains why a member is considered gone. `by` is always a member name, never "this agent", because other agents show
+ * the same text in their history.
+ */
 const ENDS: Readonly<Partial<Record<ReasonKind, (by: string) => string>>> = {
   unanswered: (by) => `${by} got no answer from it`,
   reported: (by) => `${by} reported it`,
@@ -24,8 +27,8 @@ const LEAVES: Readonly<Partial<Record<ReasonKind, (by: string) => string>>> = {
 };
 
 /**
- * @returns a clause such as `web2 reported it, and nothing refuted that for 6.0 s`. It contains a name from the network,
- *   so escape it. It is "" if there is nothing to explain: the member itself has said that it is alive, or has left.
+ * @returns a clause such as `web2 reported it, and nothing refuted that for 6.0 s`. Escape it before display, because
+ *   the name comes from the network. Empty if the member itself announced that it is alive or has left.
  */
 export function reasonText(status: MemberStatusName, reason: StatusReason | undefined): string {
   if (status === "alive" || reason === undefined) return "";

@@ -76,7 +76,7 @@ export const MEMBER = objectOf({
   tcpError: TEXT,
 }, ["reason", "copies", "copiesAtLeave", "failedRuns", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
 
-/** The result of pings from an agent to another member, in several sizes over UDP, and over TCP. */
+/** The result of pinging another member over TCP, and over UDP with several packet sizes. */
 export const LINK_TEST = objectOf({
   to: described(TEXT, "The name of the member."),
   /** The address to which the pings went. */
@@ -105,10 +105,10 @@ export const STANDSTILLS_MAX = 16;
 /** The doctor reports pauses up to this age. */
 export const STANDSTILL_MEMORY_MS = 600_000;
 
-/** A period in which the process did not run: it was stopped, or had no CPU time. `atMs` is its end. */
+/** A period when the process was suspended or starved of CPU time. `atMs` is when the period ended. */
 const STANDSTILL = objectOf({ atMs: TIME, lengthMs: MS });
 
-/** A sender of packets that no key of the keyring decrypts. */
+/** A sender whose packets cannot be decrypted with any key in the keyring. */
 const UNDECRYPTABLE_SENDER = objectOf({
   address: ADDRESS,
   /** True if the sender certainly uses no encryption. False if it probably uses a wrong key. */
@@ -117,7 +117,7 @@ const UNDECRYPTABLE_SENDER = objectOf({
   atMs: TIME,
 });
 
-/** Messages or a member that the agent refuses on purpose. */
+/** Records that the agent deliberately rejected a member, or a sender's messages. */
 const REFUSAL = objectOf({
   reason: oneOf(...REFUSAL_REASONS),
   host: described(TEXT, "The IP address of the sender, or the one that the refused member advertises."),
@@ -141,7 +141,7 @@ const HANDLER = objectOf({
    * cluster without a key, every host can request a report.
    */
   command: TEXT,
-  /** How often the handler's command has ended, and how often it failed. */
+  /** The number of completed runs, and the number of failed runs. */
   runs: NUMBER,
   failures: NUMBER,
   runningSinceMs: described(NUMBER, "The start of the oldest current run; 0 if the handler is not running."),
@@ -208,7 +208,7 @@ export const REPORT = objectOf({
   version: TEXT,
   startedAtMs: TIME,
   writtenAtMs: TIME,
-  /** The newest first, at most 16. Only an agent that keeps its history in a file knows them. */
+  /** Newest first, at most 16 entries. Available only if the agent keeps its history in a file. */
   restartedAtMs: described(
     listOf(TIME),
     "When it restarted after an unexpected exit, within the last hour.",
@@ -258,7 +258,7 @@ export const REPORT = objectOf({
   /** Undefined if there was none. */
   slowWrites: described(listOf(SLOW_WRITE), "For each file, the last write that took 3 s or more."),
   failedWrites: described(listOf(FAILED_WRITE), "The files whose last write failed. Omitted if empty."),
-  /** This field and the next one exist only for some seconds after a diagnosis has asked for them. */
+  /** This field and the next are present only for a few seconds after a diagnosis requests them. */
   nextStart: described(NEXT_START, "What a restart would do."),
   closedCopies: described(
     listOf(CLOSED_COPY),

@@ -5,7 +5,7 @@ import { COPY_STATES } from "../base/service_copy.ts";
 import { durationText } from "../base/human_text.ts";
 import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
 
-/** What the command `explain` of a check has printed. */
+/** The output of a health check's `explain` command. */
 export const EXPLANATION = objectOf({
   atMs: described(NUMBER, "When the command exited, in milliseconds since the Unix epoch."),
   lines: described(OUTPUT_LINES, "The last 20 lines of its output."),
@@ -19,7 +19,7 @@ export const SERVICE_CHECK = objectOf({
   tags: described(mapOf(TEXT), "The tags that exist only while it passes."),
   status: described(oneOf("passing", "failing", "unknown"), "It is 'unknown' before the first result."),
   sinceMs: described(NUMBER, "When the status last changed, in milliseconds since the Unix epoch."),
-  /** Without the path of the URL and the arguments of the command, which can contain secrets. */
+  /** Omits the URL path and the command arguments, which can contain secrets. */
   reason: described(FAILURE, "The reason for its last failure; '' unless the status is 'failing'."),
   delayMs: described(NUMBER, "If it flaps: how long it must pass before its tags return. Otherwise 0."),
   runs: NUMBER,
@@ -50,7 +50,7 @@ export const CLOSED_COPY = objectOf({
 });
 export type ClosedCopy = Of<typeof CLOSED_COPY>;
 
-/** A check no longer counts as flapping when it has passed for this time. */
+/** A check stops counting as flapping once it has been passing for this long. */
 export const STEADY_MS = 300_000;
 
 /** The drain of a service such as `web`, or of a copy such as `web=5001`. */
@@ -72,7 +72,7 @@ export const SERVICE_COPY = objectOf({
 export type ServiceCheck = Of<typeof SERVICE_CHECK>;
 export type CheckStatus = ServiceCheck["status"];
 
-/** The kinds of entries that checks and drains have in the history. */
+/** The history entry kinds for health checks and drains. */
 export const CHECK_CHANGES = [
   "check-failed",
   "check-passed",
@@ -83,17 +83,17 @@ export const CHECK_CHANGES = [
 ] as const;
 export type CheckChange = typeof CHECK_CHANGES[number];
 
-/** True if the check passes at this moment, but has failed again and again. */
+/** True if the check is passing now, but has failed repeatedly. */
 export function isFlapping({ status, falls = 0, isExcused }: ServiceCheck): boolean {
   return status === "passing" && falls > 0 && !isExcused;
 }
 
-/** True if the check has failed, and has passed since for less than {@linkcode STEADY_MS}. */
+/** True if the check recovered from a failure less than {@linkcode STEADY_MS} ago. */
 export function hasJustPassed({ status, failures, sinceMs }: ServiceCheck, nowMs: number): boolean {
   return status === "passing" && failures > 0 && nowMs - sinceMs < STEADY_MS;
 }
 
-/** @param delayMs that of a check that flaps. */
+/** @param delayMs how long the flapping check must pass before its tags return. */
 export function flapText(delayMs: number): string {
   return `It is flapping, so it must pass for ${durationText(delayMs)} before its tags return`;
 }

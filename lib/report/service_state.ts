@@ -17,11 +17,14 @@ import {
 } from "./services.ts";
 import { listNames } from "../base/human_text.ts";
 
-/** The worst first. `reduced` means that copies are missing on purpose, which is shown but is no warning. */
+/**
+ * The health levels, worst first. `reduced` means that copies are missing on purpose. It is shown, but not as a
+ * warning.
+ */
 export const LEVELS = ["down", "failing", "reduced", "ok"] as const;
 export type Level = typeof LEVELS[number];
 
-/** What people read about a copy or a member that has one, the worst first. */
+/** The level and wording for each condition of a copy or its member, worst first. */
 const CONDITIONS = {
   failing: { level: "failing", one: "fails", several: "fail" },
   down: { level: "failing", one: "is down", several: "are down" },
@@ -35,7 +38,7 @@ const CONDITIONS = {
 } as const;
 export type Condition = keyof typeof CONDITIONS;
 
-/** A copy, or a member that had copies and is absent. The `value` of the latter is "". */
+/** Either a copy, or an absent member that used to have copies. For an absent member, `value` is "". */
 export interface Part extends Pick<ListedCopy, "member" | "value"> {
   readonly condition: Condition;
 }
@@ -51,14 +54,17 @@ export interface ServicesState {
   /** By name. A service whose last member has just left has no copies. */
   readonly services: readonly ServiceState[];
   readonly failedRuns: readonly FailedRuns[];
-  /** One sentence for each thing that is broken, the worst first. A screen is green only if there is none. */
+  /** One sentence per problem, worst first. The status is shown as green only if this list is empty. */
   readonly problems: readonly string[];
 }
 
-/** Several rules ask for the state, and so does each frame of a watch. 10,000 members take 0.1 s. */
+/**
+ * Caches the state per report, because several rules and every frame in watch mode need it. Computing it takes 0.1 s
+ * for 10,000 members.
+ */
 const STATES = new WeakMap<AgentReport, ServicesState>();
 
-/** The state as the agent that has written the report sees it. */
+/** Returns the state of the services as seen by the agent that wrote the report. */
 export function stateIn(report: AgentReport): ServicesState {
   const state = STATES.get(report) ?? stateOf(clusterServices(report));
   STATES.set(report, state);
@@ -96,7 +102,10 @@ export function levelOf({ condition }: Pick<Part, "condition">): Level {
   return CONDITIONS[condition].level;
 }
 
-/** Such as `web1 fails, web2 is drained`. A copy has its value if the others of its member are in another condition. */
+/**
+ * Returns a summary such as `web1 fails, web2 is drained`. If a member's copies are in different conditions, each is
+ * shown as `member:value`.
+ */
 export function textOf(parts: readonly Part[], all: readonly Part[] = parts): string {
   const byMember = groupBy(all, ({ member }) => member);
   return Object.entries(CONDITIONS).flatMap(([condition, { one, several }]) => {
@@ -121,7 +130,7 @@ function judged(service: Service, absent: readonly AbsentMember[]): ServiceState
   ];
   const trouble = textOf(parts.filter(({ condition }) => condition !== "passing"), parts);
   const worst = LEVELS.find((level) => parts.some((part) => levelOf(part) === level)) ?? "ok";
-  // A copy that stands by is well only if another one passes.
+  // A standby copy counts as healthy only if another copy is passing.
   const isDown = service.passing === 0 && parts.some((part) => levelOf(part) !== "reduced");
   return { ...service, level: isDown ? "down" : worst, parts, trouble };
 }

@@ -56,7 +56,7 @@ type ServiceMember = Pick<MemberReport, "name" | "address" | "status" | "tags" |
 
 type Gossip = Pick<AgentReport, "members" | "writtenAtMs" | "restarting">;
 
-/** A leave is shown for this time. There is no desired number of copies, so nothing is missing after it. */
+/** How long a member that left is shown as absent. There is no desired copy count, so nothing is missing after that. */
 const LEAVE_MS = 600_000;
 
 /** Like {@linkcode servicesOf}, with the absent members and the failed runs. It is the input of `stateOf`. */
@@ -68,8 +68,9 @@ export function clusterServices(gossip: Gossip, only = ""): Services {
 }
 
 /**
- * A member that has the tag of a service without a check is in DNS, so it counts as passing. One that left does not count.
- * @param only the name of a service. With it, the tag counts even if no member has a check for it.
+ * Lists the services and their copies. A member with a service's tag but no health check is in DNS, so it counts as
+ * passing. Members that left are ignored.
+ * @param only limits the result to this service. Its tag then counts even if no member has a check for it.
  */
 export function servicesOf(all: readonly ServiceMember[], only = ""): Services {
   const members = all.filter(isCounted)

@@ -4,7 +4,7 @@
 import { OUTPUT } from "../base/guest_view.ts";
 import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
-/** The maximum length of each list, and of each text in it. So they need only a small part of a report. */
+/** The maximum length of each list and of each string in it, so that the lists take up little of the report. */
 export const MISTAKES_MAX = 8;
 export const MISTAKE_LENGTH_MAX = 256;
 
@@ -36,7 +36,7 @@ const SILENT_NAME = objectOf({
 });
 export type SilentName = Of<typeof SILENT_NAME>;
 
-/** All fields are missing if they are empty, and in the reports of older versions. */
+/** Each field is omitted if it is empty. Older versions do not report these fields. */
 export const SETUP_FIELDS = {
   advertisedBridge: described(
     TEXT,
@@ -56,7 +56,7 @@ export const SETUP_FIELDS = {
     "DNS names that do not exist, and that clients keep asking for.",
   ),
   silentNames: described(listOf(SILENT_NAME), "DNS names whose regular queries stopped in the last hour."),
-  /** This field and the next one exist only for some seconds after a diagnosis has asked for them. */
+  /** This field and the next are present only for a few seconds after a diagnosis requests them. */
   configWarnings: described(listOf(CONFIG_WARNING), "Warnings from 'serf validate'."),
   unboundCopies: described(listOf(UNBOUND_COPY), "Passing copies with nothing listening on their port."),
 };

@@ -1,7 +1,7 @@
 /** The section of an agent's report that covers slow and failed disk writes. */
 import { described, FLAG, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
-/** A write is slow from this duration on. A busy disk can need a second for a sync. */
+/** A write that takes at least this long counts as slow. A sync on a busy disk can take a second. */
 export const SLOW_WRITE_MS = 3_000;
 /** The `path` of the agent's log. The agent does not know where its output goes. */
 export const STANDARD_OUTPUT = "standard output";

@@ -8,7 +8,7 @@ import { described, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../ba
 
 /** The counts cover the current window of this length, and the one before it. */
 const WINDOW_MS = 60_000;
-/** Fewer messages than this in both windows are no storm, and are not reported. */
+/** The minimum number of messages, across both windows, that is reported as a storm. */
 const STORM_COUNT_MIN = 1_000;
 /** The maximum number of senders in a window. Messages from other senders count only towards the total. */
 const SENDERS_MAX = 256;
@@ -31,13 +31,13 @@ export const STORM = objectOf({
 });
 export type Storm = Of<typeof STORM>;
 
-/** The name of a member, or the number of its log of events. */
+/** Identifies a sender by its member name or by the number of its event log. */
 type SenderKey = string | number;
 
 interface Sent {
   count: number;
   example: string;
-  /** How many more messages had the name `example` than another one (Boyer and Moore's majority vote). */
+  /** The lead of `example` over other message names, as in the Boyer-Moore majority vote algorithm. */
   lead: number;
 }
 
@@ -80,8 +80,8 @@ export class Traffic {
   }
 
   /**
-   * @param nameOf returns the name of the member that writes a log of events.
-   * @returns undefined if only few messages have arrived.
+   * @param nameOf returns the name of the member that owns an event log.
+   * @returns undefined if too few messages arrived to count as a storm.
    */
   storm(nameOf: (log: number) => string): Storm | undefined {
     const windows = this.#windows.filter(({ index }) => index >= this.#index() - 1);
