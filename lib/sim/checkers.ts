@@ -14,9 +14,9 @@ interface Known {
   address: Address;
 }
 
-/** The maximum number of armed timers of a node. Two more are allowed for each node of the cluster. */
+/** The base limit on a node's armed timers. Two more are allowed for each node in the cluster. */
 const FIXED_TIMERS_MAX = 64;
-/** Maximum number of pings that wait for an ack: `PENDING_MAX` in `lib/memberlist/state/ack_registry.ts`. */
+/** The maximum number of pings awaiting an ack: `PENDING_MAX` in `lib/memberlist/state/ack_registry.ts`. */
 const PINGS_MAX = 1024;
 
 /**
@@ -41,20 +41,17 @@ export class Checker<L extends SimLife> {
    * was removed from the table can return with any state.
    */
   readonly #known = new Map<SimNode<L>, Map<string, Known>>();
-  /**
-   * The number of starts of each node, as counted at the previous check. If the number has changed since then, the node
-   * has restarted.
-   */
+  /** How many times each node had started as of the previous check. Used to detect restarts. */
   readonly #lives = new Map<SimNode<L>, number>();
   /** The highest incarnation that each node has ever announced, by the node's name. */
   readonly #announced = new Map<string, number>();
-  /** The members that each node knows according to its join and leave events. */
+  /** Each node's member list, as reconstructed from its join and leave events. */
   readonly #joined = new Map<SimNode<L>, Set<string>>();
   /** Nodes that are leaving. They can have the status `left` in their own tables. */
   readonly #leaving = new Set<SimNode<L>>();
   /** For each node name: the incarnations with which the node has left. */
   readonly #leaves = new Map<string, Set<number>>();
-  /** Maximum number of names in a node's member table that belong to no node of the cluster. */
+  /** The maximum number of names in a member table that do not belong to any node in the cluster. */
   #unknownNamesMax = 0;
   /** Additional rules to check, such as those of Serf. Each call of {@linkcode also} adds one. */
   readonly #more: ((observer: SimNode<L>) => void)[] = [];
@@ -66,7 +63,7 @@ export class Checker<L extends SimLife> {
     for (const node of nodes) this.watch(node);
   }
 
-  /** Starts to check `node`. Several checked nodes can have the same name. */
+  /** Starts checking `node`. Several checked nodes can share a name. */
   watch(node: SimNode<L>): void {
     this.#nodes.push(node);
     this.#names.add(node.name);

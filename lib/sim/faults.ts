@@ -15,7 +15,10 @@ export interface LinkConditions {
   lossRatio: number;
   /** Maximum payload of a datagram in bytes. Larger datagrams are dropped. @default {Infinity} */
   datagramBytesMax: number;
-  /** Maximum length of a request or a reply over TCP. A longer one never arrives, as with a wrong MTU. @default {Infinity} */
+  /**
+   * Maximum size of a TCP request or reply. Larger messages never arrive, as if the MTU were misconfigured.
+   * @default {Infinity}
+   */
   messageBytesMax: number;
   /** Probability that a datagram arrives twice. Each copy has its own random delay. @default {0} */
   duplicateRatio: number;
@@ -61,7 +64,7 @@ export const QUIET_LINK: Readonly<LinkConditions> = Object.freeze({
 });
 
 /**
- * What a cut between two hosts stops.
+ * The kinds of traffic that can be blocked between two hosts.
  *
  * - `datagrams`: datagrams are dropped.
  * - `exchanges`: segments of TCP connections are dropped.
@@ -74,7 +77,7 @@ export type CutKind = typeof CutKind[keyof typeof CutKind];
 
 /** Number of host indices, including `ANY_INDEX`. Two indices are packed into one key, which must be below 2^53. */
 const HOST_INDICES = 1 << 20;
-/** The name that means every host in a call of `cut()`. */
+/** A wildcard that matches every host in `cut()`. */
 export const ANY_HOST = "*";
 const ANY_INDEX = HOST_INDICES - 1;
 
@@ -95,7 +98,7 @@ export class Faults {
    */
   readonly #cuts = new Map<number, number>();
   #partition: "none" | "twoWay" | "oneWay" = "none";
-  /** Number of stopped packets and connections. Tests use it to check that a fault had an effect. */
+  /** Counts the blocked packets and connections. Tests use this to check that a fault had an effect. */
   readonly stopped = { byPartition: 0, byCut: 0, byRefusal: 0 };
   #everywhere: LinkConditions = { ...QUIET_LINK };
 
@@ -141,7 +144,7 @@ export class Faults {
     this.#cuts.set(key, (this.#cuts.get(key) ?? 0) | kind);
   }
 
-  /** Ends a {@linkcode cut} from `from` to `to`, but only for the traffic of this kind. */
+  /** Undoes a {@linkcode cut} from `from` to `to`, for the given kind of traffic only. */
   repair(from: string, to: string, kind: CutKind = CutKind.all): void {
     const key = this.#key(from, to);
     const left = (this.#cuts.get(key) ?? 0) & ~kind;
@@ -173,9 +176,8 @@ export class Faults {
   }
 
   /**
-   * True if packets from one host to another are dropped, because of a cut or because of the partition. `from` and `to`
-   * are host indices.
-   * @param kind one or several bits of {@linkcode CutKind}. One cut of these kinds is enough.
+   * True if a blocked link or the partition drops packets from one host to another. `from` and `to` are host indices.
+   * @param kind a bit mask of {@linkcode CutKind} values. The link counts as blocked if any of them applies.
    */
   isCut(from: number, to: number, kind: number): boolean {
     if (this.#partition !== "none" && this.#separated(this.#groups[from]!, this.#groups[to]!)) {
@@ -188,8 +190,8 @@ export class Faults {
   }
 
   /**
-   * True if new connections from one host to another are refused, because of a cut of the kind `connections`.
-   * `from` and `to` are host indices.
+   * True if new connections from one host to another are refused, because of a `CutKind.connections` fault. `from` and
+   * `to` are host indices.
    */
   isRefused(from: number, to: number): boolean {
     if ((this.#cutKinds(from, to) & CutKind.connections) === 0) return false;

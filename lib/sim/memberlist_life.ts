@@ -11,16 +11,16 @@ import type { NodeState } from "../memberlist/state/node_state.ts";
 import { type MemberlistOptions, resolveMemberlistOptions } from "../memberlist/options.ts";
 import type { SimLife, SimNode } from "./sim_node.ts";
 
-/** Maximum time to tell the other nodes about a leave or an update. */
+/** The timeout for broadcasting a leave or an update. */
 const BROADCAST_TIMEOUT_MS = 5000;
 
 /** The options of one simulated node. */
 export interface MemberlistLifeOptions {
   readonly options?: Partial<MemberlistOptions> | undefined;
   readonly keyring?: Keyring | undefined;
-  /** The metadata that the node has at its start. */
+  /** The node's initial metadata. */
   readonly meta?: Uint8Array | undefined;
-  /** The address that the node tells the other nodes. @default {the node's address} */
+  /** The address that the node advertises. @default {the node's address} */
   readonly advertise?: Address | undefined;
 }
 
@@ -75,7 +75,7 @@ export class MemberlistLife implements SimLife {
  * node's name.
  */
 export class RecordingDelegate implements MemberlistDelegate {
-  // One object takes the place of all of Serf's.
+  // This object stands in for all the delegates that Serf would provide.
   readonly router = this;
   readonly broadcasts = this;
   readonly states = this;

@@ -16,7 +16,7 @@ export class NetworkCounters {
   packetsHeldBack = 0;
   /** Datagrams dropped because a link was cut, or because a partition separates the two members. */
   packetsCut = 0;
-  /** Datagrams to an address at which no process receives packets, or to a socket that was closed while they waited. */
+  /** Datagrams sent to an address where nothing is listening, or still queued when their socket was closed. */
   packetsToClosedPorts = 0;
   /** Datagrams that the sender's operating system refused to send. */
   packetsRefused = 0;
@@ -31,7 +31,7 @@ export class NetworkCounters {
   exchangesReplied = 0;
   /** Requests that failed because the connection was refused. */
   exchangesRefused = 0;
-  /** Requests that failed because the sender's time limit had passed. */
+  /** Requests that timed out at the sender. */
   exchangesTimedOut = 0;
   /** Requests that failed because the connection broke, the peer's process ended or the peer refused the request. */
   exchangesBroken = 0;
@@ -43,6 +43,6 @@ export class NetworkCounters {
   streamsEnded = 0;
   /** Open connections that a firewall has deleted from its table. The firewall then drops their segments. */
   streamsForgotten = 0;
-  /** TCP segments lost at random, or because of a cut or a partition. They are sent again until a time limit. */
+  /** TCP segments lost at random, to a blocked link or to a partition. They are retransmitted until a timeout. */
   segmentsLost = 0;
 }

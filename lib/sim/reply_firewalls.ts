@@ -4,11 +4,11 @@
 const FORGET_MS = 30_000;
 
 /**
- * Firewalls that pass only replies: a datagram reaches a protected host only if the host has recently exchanged one with
- * the sender, and has begun.
+ * Firewalls that only let replies in. A datagram reaches a protected host only if that host initiated the exchange, and
+ * the exchange was recently active.
  */
 export class ReplyFirewalls {
-  /** For each protected host: when the last datagram of each exchange passed, by peer. At most one entry for a peer. */
+  /** Maps each protected host to its peers, and each peer to the time of the last datagram exchanged with it. */
   readonly #exchanges = new Map<number, Map<number, number>>();
 
   /** Puts a firewall in front of a host. @param host its index in `Faults`. */

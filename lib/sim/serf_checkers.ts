@@ -8,8 +8,8 @@ import type { SerfLife } from "./serf_life.ts";
 import type { SimNode } from "./sim_node.ts";
 
 /**
- * The number of checks from one comparison of the member lists of Serf and memberlist to the next, if the lists do not
- * change. After a change, the next check always compares them.
+ * While the member lists of Serf and memberlist are unchanged, they are compared only once in this many checks. After a
+ * change, the next check always compares them.
  */
 const COMPARED_EVERY = 16;
 /**
@@ -32,7 +32,7 @@ const TRANSITIONS: ReadonlyMap<string, { readonly from: readonly EventState[]; r
   new Map([
     ["member-join", { from: ["absent", "failed", "left"], to: "present" }],
     ["member-leave", { from: ["present", "failed"], to: "left" }],
-    // A member can have missed that another one returned after its leave.
+    // `left` is allowed, because the observer may have missed that the member rejoined after leaving.
     ["member-failed", { from: ["present", "left"], to: "failed" }],
     ["member-update", { from: ["present"], to: "present" }],
     ["member-reap", { from: ["present", "failed", "left"], to: "absent" }],
@@ -57,7 +57,7 @@ interface Seen {
   readonly times: { member: LamportTime; event: LamportTime; query: LamportTime };
   /** The state of each member according to the node's events, by the member's name. */
   readonly states: Map<string, EventState>;
-  /** One text for each user event and each query that the node has delivered. */
+  /** A key that identifies each user event and query that the node has delivered. */
   readonly delivered: Set<string>;
 }
 

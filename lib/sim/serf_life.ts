@@ -19,12 +19,12 @@ export interface SerfLifeOptions {
   readonly options?: Partial<Omit<SerfOptions, "memberlist">> | undefined;
   readonly memberlist?: Partial<MemberlistOptions> | undefined;
   readonly keyring?: Keyring | undefined;
-  /** The address that the node tells the other nodes. @default {the node's address} */
+  /** The address that the node advertises. @default {the node's address} */
   readonly advertise?: Address | undefined;
   readonly saveKeys?: SerfPorts["saveKeys"] | undefined;
   /** The snapshot file. If undefined, the node has no snapshot. */
   readonly storage?: Storage | undefined;
-  /** The file of the positions of user events. It needs a snapshot. */
+  /** The file that stores the node's positions in the user event logs. Requires a snapshot. */
   readonly eventStorage?: Storage | undefined;
   /** Called when another node requests a report about this node. Returns the report, or null if there is none. */
   readonly onReportRequest?: SerfPorts["onReportRequest"] | undefined;
@@ -43,7 +43,7 @@ export type MemberSight = typeof MEMBER_STATUS_NAMES[number] | "unknown";
 
 /**
  * The Serf instance of a simulated node. Each start of the node creates a new instance. The node records the type and
- * the name of each event. The name of an event about a member is the name of this member.
+ * the name of each event. For member events, it records the member's name.
  */
 export class SerfLife implements SimLife {
   readonly serf: Serf;

@@ -4,9 +4,9 @@
  */
 import type { RecordMap } from "../base/ports.ts";
 
-/** Maximum number of different records about one member that are shared. */
+/** The maximum number of distinct shared records per member. */
 const VARIANTS_MAX = 15;
-/** The place of a record that only one table has. */
+/** The `#places` value for a record that is not shared with other tables. */
 const OWN = 255;
 
 /** The shared records about one member. */
@@ -52,14 +52,14 @@ export class SharedRecordMap<T extends object> implements RecordMap<T> {
   readonly #shared: SharedRecords<T>;
   readonly #localName: string;
   readonly #onChange: RecordWatcher | undefined;
-  /** By the id of a name: 0 for no record, {@linkcode OWN}, or the index of a shared record plus one. */
+  /** Indexed by name ID. Each entry is 0 (no record), {@linkcode OWN}, or a shared record's index plus one. */
   #places = new Uint8Array(0);
   readonly #own = new Map<string, T>();
   /** The ids of all names, in the order in which they were added. */
   #order = new Uint32Array(0);
   #size = 0;
 
-  /** @param localName the member that has this table. Its record about itself can change, so it is not shared. */
+  /** @param localName the member that owns this table. Its own record is mutable, so that record is not shared. */
   constructor(shared: SharedRecords<T>, localName: string, onChange?: RecordWatcher) {
     this.#shared = shared;
     this.#localName = localName;
@@ -120,7 +120,7 @@ function share<T extends object>(records: T[], record: T): number {
   return records.push(record) - 1;
 }
 
-/** Compares the fields of two records, but not the content of objects in these fields. */
+/** True if two records are shallowly equal. */
 function isEqual<T extends object>(a: T, b: T): boolean {
   for (const field in a) if (a[field] !== b[field]) return false;
   return true;

@@ -14,7 +14,7 @@ export const SIM_EPOCH_MS = 1_767_225_600_000;
 export class SimClock implements Clock {
   // Contains the earliest timer of each process, and the timers of the simulation itself.
   readonly #heap: TimerHeap;
-  // Contains one timer for each datagram on its way. A separate heap for them is faster than one large heap.
+  // Holds one timer per datagram in flight. Keeping these in a separate heap is faster than using one large heap.
   readonly #flights: TimerHeap;
   #nowMs = 0;
   #steps = 0;
@@ -73,13 +73,13 @@ export class SimClock implements Clock {
     if (untilMs > this.#nowMs) this.#nowMs = untilMs;
   }
 
-  /** Fires all timers of the next `durationMs` milliseconds of virtual time. */
+  /** Advances virtual time by `durationMs`, firing all timers that come due. */
   runFor(durationMs: number): void {
     this.run(this.#nowMs + durationMs);
   }
 
   /**
-   * Fires the timers of the next `limitMs` of virtual time, but stops when `predicate` returns true.
+   * Advances virtual time by up to `limitMs`, stopping early once `predicate` returns true.
    *
    * @param checkEveryMs interval between two calls of `predicate`. With 0, `predicate` is called after every timer,
    *   so the clock stops at the exact moment.

@@ -18,8 +18,8 @@ export interface SimClusterOptions {
   /** The lowest level of the log lines that are kept. @default {LogLevel.warn} */
   readonly logLevel?: LogLevel;
   /**
-   * True if the rules of the protocol are checked each time a node has handled a packet, a request or a timer. The time
-   * of a check grows with the number of nodes.
+   * True to check the protocol invariants each time a node handles a packet, request or timer. The cost of a check
+   * grows with the number of nodes.
    * @default {true}
    */
   readonly checked?: boolean;
@@ -34,9 +34,9 @@ export interface SimClusterOptions {
 export type StatusInTable = "alive" | "suspect" | "dead" | "left" | "unknown";
 
 /**
- * Time limit for a message to reach all nodes. Usually gossip needs a second or two. If gossip misses a node, the node
- * receives the message by a later push/pull. In a cluster of at most 32 nodes, each node starts a push/pull every 30 s,
- * so five in this time. In a larger cluster, it starts fewer.
+ * The time limit for a message to reach all nodes. Gossip usually takes a second or two, and any node that it misses
+ * catches up in a later push/pull. With up to 32 nodes, each node starts a push/pull every 30 s, or five within this
+ * limit. In larger clusters, push/pulls are less frequent.
  */
 const SETTLE_MS = 150_000;
 
@@ -47,7 +47,9 @@ const SIGHTS: Readonly<Record<NodeStatus, StatusInTable>> = {
   [NodeStatus.left]: "left",
 };
 
-/** A simulated cluster of the nodes `n0`, `n1`, ... No node runs before {@linkcode startAll} or its own `start`. */
+/**
+ * A simulated cluster of the nodes `n0`, `n1`, ... Start them with {@linkcode startAll} or individually with `start`.
+ */
 export class SimCluster<L extends SimLife> {
   readonly world: SimWorld;
   readonly nodes: readonly SimNode<L>[];
@@ -93,8 +95,8 @@ export class SimCluster<L extends SimLife> {
   }
 
   /**
-   * Starts to join `node` to the cluster through the nodes `via`.
-   * @returns an object that is updated at the end of the join. Until then, `contacted` is -1.
+   * Starts joining `node` to the cluster through the nodes in `via`.
+   * @returns an object that is updated when the join finishes. Until then, `contacted` is -1.
    */
   join(node: SimNode<L>, ...via: SimNode<L>[]): { contacted: number; failures: string[] } {
     const result = { contacted: -1, failures: [] as string[] };
@@ -126,7 +128,7 @@ export class SimCluster<L extends SimLife> {
    * Starts the nodes as one complete cluster. Writes their member lists directly, which is much faster than joins. Each
    * node still announces itself, as at every start. Deletes the events that the nodes have recorded.
    *
-   * @param among the nodes of the cluster. None of them may run yet.
+   * @param among the nodes of the cluster. They must not be running yet.
    */
   formAtOnce(among: readonly SimNode<L>[] = this.nodes): void {
     for (const node of among) node.start();
@@ -139,9 +141,8 @@ export class SimCluster<L extends SimLife> {
   }
 
   /**
-   * Starts the leave of `node`.
-   * @returns an object that is updated at the end of the leave: `done` becomes true, and `error` is set if the leave
-   *   failed.
+   * Makes `node` start leaving the cluster.
+   * @returns an object that is updated when the leave finishes: `done` becomes true, and `error` is set on failure.
    */
   leave(node: SimNode<L>): { done: boolean; error: Error | undefined } {
     const result = { done: false, error: undefined as Error | undefined };
@@ -213,10 +214,7 @@ export class SimCluster<L extends SimLife> {
     );
   }
 
-  /**
-   * The number of events of this type that all nodes together have recorded. If `subject` is given, only the events
-   * with this name count.
-   */
+  /** Counts the events of this type across all nodes. If `subject` is given, only events about it are counted. */
   countEvents(type: string, subject?: string): number {
     return this.nodes.reduce((count, node) => count + node.countEvents(type, subject), 0);
   }
@@ -259,8 +257,9 @@ export class SimCluster<L extends SimLife> {
 }
 
 /**
- * Copies a node's record about itself, for the tables of the other nodes. The original changes later. The copies share
- * what received records share. Otherwise, each push/pull would read from the memory of all nodes, which is slow.
+ * Copies a node's own record for use in other nodes' tables, because the original is mutable. The copies share data
+ * just as records received over the network do. Otherwise, each push/pull would touch every node's memory, which is
+ * slow.
  */
 function copyNode(local: NodeState, metas: SharedCopies): NodeState {
   const { name, ip, port, status, statusChangeMs, incarnation, meta, versions } = local;

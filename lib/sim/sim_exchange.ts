@@ -12,8 +12,8 @@ const SYN_RESEND_MS = 1000;
 const DATA_RESEND_MS = 200;
 
 /**
- * The state of an exchange. Most states have the name of the TCP segment that is on its way. `reset`: the connection is
- * refused. `stalled`: the peer waits for the rest of a request.
+ * The state of an exchange. Most states are named after the TCP segment in flight. `reset`: the connection is refused.
+ * `stalled`: the peer waits for the rest of a request.
  */
 type Leg = "syn" | "synAck" | "reset" | "request" | "stalled" | "fin" | "reply" | "abort" | "done";
 
@@ -39,7 +39,7 @@ type Leg = "syn" | "synAck" | "reset" | "request" | "stalled" | "fin" | "reply" 
 export class SimExchange {
   readonly #world: StreamWorld;
   readonly #opener: Listener;
-  /** Counts the exchange in the limits of the opener. */
+  /** Counts this exchange toward the opener's stream limits. */
   readonly #share: StreamShare;
   readonly #openerHost: SimHost;
   readonly #peerHost: SimHost;
@@ -84,7 +84,7 @@ export class SimExchange {
     this.#transmit("syn", SYN_RESEND_MS);
   }
 
-  /** Ends the exchange for the opener, without a call of its sink. */
+  /** Ends the exchange for the opener without notifying its sink. */
   abandon(): void {
     if (this.#leg === "stalled") this.#transmit("fin", DATA_RESEND_MS);
     this.#endOpener(() => {});

@@ -7,13 +7,13 @@ import type { SimProcess } from "./sim_process.ts";
 export interface Listener {
   readonly bound: Address;
   readonly process: SimProcess;
-  /** Receives packets and requests. Undefined before the start and after the end of the process. */
+  /** Receives packets and requests. Undefined before the process starts and after it exits. */
   readonly sink: TransportSink | undefined;
 }
 
 /**
  * An address of the simulated network, and the sockets that are open there. Several processes can use the address, one
- * after the other.
+ * at a time.
  */
 export class SimHost {
   /** The sockets of the process that uses the address now, if any. */

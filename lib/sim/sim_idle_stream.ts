@@ -8,12 +8,12 @@ import type { OpenConnection, SimProcess } from "./sim_process.ts";
 import { SimSegment, type StreamWorld } from "./sim_segment.ts";
 
 const RESEND_MS = 200;
-/** Time for which Linux resends the last segment of a closed connection. */
+/** How long Linux keeps retransmitting the last segment of a closed connection. */
 const LINGER_MS = 100_000;
 
 /**
- * How one end of a connection was closed. `goodbye`: on purpose, after one last byte to the other end. `closed`:
- * without this byte.
+ * How one end of a connection was closed: deliberately, after sending a final byte (`goodbye`), or without that byte
+ * (`closed`).
  */
 type Ending = "goodbye" | "closed";
 

@@ -32,12 +32,12 @@ export class SimNetwork implements StreamWorld {
   readonly replyFirewalls = new ReplyFirewalls();
   readonly dice: StreamDice;
   readonly trace: TraceHash | undefined;
-  /** The streams that later processes may open, as after `ulimit -n`. Infinity stands for the limits of an agent. */
+  /** The stream limit for processes started from now on, like `ulimit -n`. Infinity selects an agent's usual limits. */
   streamsMax = Infinity;
   // The host at each address. Entries are never deleted.
   readonly #hosts = new Map<string, SimHost>();
   readonly #random: SeededRandom;
-  // Unused packet objects, for reuse. Their number is at most the highest number of packets in flight.
+  // A pool of reusable packet objects. Its size is bounded by the peak number of packets in flight.
   readonly #pool: PacketInFlight[] = [];
 
   /** @param trace the hash to which every delivered packet is added. */
@@ -144,8 +144,8 @@ export class SimNetwork implements StreamWorld {
   }
 
   /**
-   * Lets the packet wait in the socket buffer.
-   * @returns false when the buffer is full. The packet is then dropped.
+   * Queues the packet in the socket buffer.
+   * @returns false if the packet was dropped because the buffer is full.
    */
   #wait(packet: PacketInFlight, socket: Listener): boolean {
     if (packet.to.waitingPackets >= WAITING_PACKETS_MAX) {
@@ -171,7 +171,7 @@ export class SimNetwork implements StreamWorld {
   }
 }
 
-/** A packet on its way. After its delivery, the object is reused for another packet. */
+/** A packet in flight. The object is reused after delivery. */
 class PacketInFlight {
   readonly timer: Timer;
   from!: SimHost;
@@ -195,8 +195,8 @@ class PacketInFlight {
 }
 
 /**
- * The sockets of one simulated process. They have the real limits for datagrams and for outbound streams. Inbound
- * streams do not pile up, because a simulated process handles a request in no time.
+ * The sockets of one simulated process. They enforce the real limits on datagrams and outbound streams. Inbound streams
+ * never pile up, because a simulated process handles requests instantly.
  */
 export class SimTransport implements Transport, Listener {
   readonly #network: SimNetwork;

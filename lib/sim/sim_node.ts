@@ -42,8 +42,8 @@ export interface SimLife {
 export type LifeFactory<L extends SimLife> = (node: SimNode<L>, ports: CorePorts) => L;
 
 /**
- * The time from the end of a container's process to the end of the container's network. During this time, the network
- * refuses connections. After that, it drops all packets.
+ * How long a container's network outlives its process. During this time, the network refuses connections. After that,
+ * it drops all packets.
  */
 const NETWORK_OUTLIVES_MS = 20;
 
@@ -77,12 +77,10 @@ export class SimNode<L extends SimLife> {
   onNodeChange: RecordWatcher | undefined = undefined;
   #onHandled: (() => void) | undefined = undefined;
   #restoreNetwork: () => void = () => {};
-  /** The address that the node uses from its next start on. */
+  /** The node's address. A change takes effect the next time the node starts. */
   address: Address;
 
-  /**
-   * @param stream the name of the sequence of random numbers. Two nodes with the same name need different sequences.
-   */
+  /** @param stream names the node's random number stream. Two nodes with the same name need different streams. */
   constructor(
     world: SimWorld,
     readonly name: string,
@@ -103,7 +101,7 @@ export class SimNode<L extends SimLife> {
     return this.#life !== undefined;
   }
 
-  /** The running instance of Serf or memberlist. @throws {AssertionError} when the node does not run. */
+  /** The running instance of Serf or memberlist. @throws {AssertionError} if the node is not running. */
   get life(): L {
     assert(this.#life !== undefined, `${this.name} is not running`);
     return this.#life;
@@ -113,7 +111,7 @@ export class SimNode<L extends SimLife> {
     return this.life.memberlist;
   }
 
-  /** The current process. If the node does not run, its previous process. */
+  /** The current process, or the previous one if the node is not running. */
   get process(): SimProcess {
     return this.#process;
   }
@@ -159,13 +157,13 @@ export class SimNode<L extends SimLife> {
     this.#onHandled?.();
   }
 
-  /** Ends the process as `kill -9` does. */
+  /** Kills the process, like `kill -9`. */
   crash(): void {
     this.#end();
   }
 
   /**
-   * Simulates the end of a container: the process ends, and the network ends {@linkcode NETWORK_OUTLIVES_MS} later.
+   * Simulates a container crash: the process exits, and its network disappears {@linkcode NETWORK_OUTLIVES_MS} later.
    * Until then, the network refuses packets and connections. After that, it drops them until the node starts again.
    */
   crashWithNetwork(): void {
@@ -184,7 +182,7 @@ export class SimNode<L extends SimLife> {
     };
   }
 
-  /** Ends the process in an orderly way, but without telling the other members. */
+  /** Stops the process cleanly, but without telling the other members. */
   shutdown(): void {
     this.life.stop();
     this.#end();
@@ -202,8 +200,8 @@ export class SimNode<L extends SimLife> {
   }
 
   /**
-   * Makes the node slow: blocks its process immediately, and then again and again until {@linkcode endSlow} or the end
-   * of the process.
+   * Makes the node slow by blocking its process now and then periodically, until {@linkcode endSlow} is called or the
+   * process exits.
    */
   beginSlow(schedule: SlowSchedule): void {
     this.endSlow();

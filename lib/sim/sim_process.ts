@@ -46,7 +46,7 @@ export class SimProcess implements Clock {
 
   /** The connections that the process keeps open. `lib/memberlist/detector/idle_streams.ts` limits their number. */
   readonly connections = new Set<OpenConnection>();
-  /** How far the date and time of this process are ahead of the correct ones, in milliseconds. */
+  /** How far this process's wall clock is ahead of the true time, in milliseconds. */
   wallSkewMs = 0;
   /** Time that this process needs for each packet or timer, in milliseconds. */
   busyMs = 0;
@@ -129,7 +129,7 @@ export class SimProcess implements Clock {
     this.#mutedUntilMs = Math.max(this.#mutedUntilMs, this.#world.nowMs() + durationMs);
   }
 
-  /** Ends the process. Its timers no longer fire, and it cannot arm timers any more. Its connections are closed. */
+  /** Kills the process and closes its connections. Its timers no longer fire, and it cannot arm new ones. */
   kill(): void {
     this.#alive = false;
     this.dropConnections();
@@ -140,8 +140,8 @@ export class SimProcess implements Clock {
   }
 
   /**
-   * Closes all connections as the operating system does when a process ends. The other ends do not receive the byte
-   * that a member sends before it closes a connection on purpose.
+   * Closes all connections, as the operating system does when a process exits. Peers do not receive the goodbye byte
+   * that a member sends before a deliberate close.
    */
   dropConnections(): void {
     for (const connection of this.connections) connection.drop();

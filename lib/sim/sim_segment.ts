@@ -40,8 +40,8 @@ export interface SegmentRoute {
 }
 
 /**
- * Sends the segments of a TCP connection, one after the other. A lost segment is sent again after a delay. The delay
- * doubles each time.
+ * Sends the segments of a TCP connection one at a time. Lost segments are retransmitted with exponential backoff,
+ * doubling the delay each time.
  */
 export class SimSegment {
   readonly #world: StreamWorld;

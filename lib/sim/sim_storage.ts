@@ -4,7 +4,7 @@ import { concatBytes, NO_BYTES } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import { type Random, type Storage, STORAGE_BYTES_MAX, type WriteMode } from "../base/ports.ts";
 
-/** A simulated disk with one file. Several processes can open the file, one after the other. */
+/** A simulated disk with one file. Several processes can open the file, one at a time. */
 export class SimDisk {
   /** The content of the file, including bytes that a power failure would destroy. */
   content: Uint8Array = NO_BYTES;
@@ -18,14 +18,14 @@ export class SimDisk {
   tornAt = 1;
   /** Number of operations that have failed. */
   faults = 0;
-  /** True if an operation has failed since the file was opened or replaced. The file can then lack data. */
+  /** True if an operation has failed since the file was opened or replaced. If so, the file may be missing data. */
   isBehind = false;
   /** Number of bytes at the start of the file that survive a power failure. */
   syncedBytes = 0;
   replacements = 0;
   syncs = 0;
   #owner: SimStorage | undefined = undefined;
-  /** The writes that wait for the end of a stall, one for each process. Undefined while the disk works. */
+  /** The writes waiting for a stall to end, one per process. Undefined unless the disk is stalled. */
   #stalled: (() => void)[] | undefined = undefined;
 
   /** Opens the file for a new process. Objects from earlier calls can no longer write. */
@@ -36,8 +36,8 @@ export class SimDisk {
   }
 
   /**
-   * True if the last call of {@linkcode open} has returned `storage`, and no {@linkcode wipe} or {@linkcode cutPower}
-   * followed. Only this object can write, until it is closed.
+   * True if `storage` came from the latest {@linkcode open} call, with no {@linkcode wipe} or {@linkcode cutPower}
+   * since. Only the owner can write, and only until it is closed.
    */
   isOwnedBy(storage: SimStorage): boolean {
     return this.#owner === storage;
@@ -101,7 +101,7 @@ export class SimDisk {
     this.replacements++;
   }
 
-  /** Makes writes wait until {@linkcode resume}. Without a stall, a write ends at once. */
+  /** Blocks writes until {@linkcode resume} is called. Normally, writes complete immediately. */
   stall(): void {
     this.#stalled ??= [];
   }
@@ -112,13 +112,13 @@ export class SimDisk {
     for (const write of writes) write();
   }
 
-  /** Calls `write` as soon as the disk works. */
+  /** Calls `write` immediately, or when the current stall ends. */
   whenReady(write: () => void): void {
     if (this.#stalled === undefined) write();
     else this.#stalled.push(write);
   }
 
-  /** Ends all faults of the disk. */
+  /** Clears all injected disk faults. */
   repair(): void {
     this.capacityBytes = Infinity;
     this.tornAt = 1;
@@ -135,7 +135,7 @@ export class SimDisk {
   }
 }
 
-/** The access of one process to the file on a simulated disk. */
+/** One process's handle to the file on a simulated disk. */
 export class SimStorage implements Storage {
   readonly path = "snapshot";
   readonly size: number;

@@ -16,8 +16,8 @@ export class SimWorld {
   readonly #records = { nodes: new SharedRecords<object>(), members: new SharedRecords<object>() };
 
   /**
-   * @param traced true if {@linkcode trace} also covers every delivered packet. The comparison of two simulations is
-   *   then more exact, but the simulations take longer.
+   * @param traced true to include every delivered packet in {@linkcode trace}. This makes comparisons between runs
+   *   stricter, but slows down the simulation.
    */
   constructor(readonly seed: number, readonly family: AddressFamily = "ipv4", traced = true) {
     this.network = new SimNetwork(this.clock, seed, this.faults, traced ? this.trace : undefined);

@@ -7,9 +7,7 @@ const SCRATCH_KEPT_BYTES = 1 << 20;
 /** The maximum size of a small message. Small messages usually arrive in one piece, and sometimes byte by byte. */
 const SMALL_BYTES_MAX = 256;
 
-/**
- * Two independent sequences of random numbers: one for faults, one for the sizes of the pieces in which data arrive.
- */
+/** Two independent random number streams: one for faults, and one for the sizes of received chunks. */
 export class StreamDice {
   readonly #faults: SeededRandom;
   readonly #pieces: SeededRandom;

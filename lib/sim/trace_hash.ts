@@ -2,7 +2,7 @@
 
 const SCRATCH = new DataView(new ArrayBuffer(8));
 
-/** A 64-bit hash. Not for security. */
+/** A non-cryptographic 64-bit hash. */
 export class TraceHash {
   #a = 0x9e3779b9 | 0;
   #b = 0x85ebca6b | 0;

@@ -15,10 +15,7 @@ export interface AwaitedEvent {
  * measurement.
  */
 export class Arrivals<L extends SimLife> {
-  /**
-   * For each node that has not recorded the event yet: how many of the node's events were already searched. At most one
-   * entry for each node.
-   */
+  /** Maps each node that has not recorded the event yet to the number of its events searched so far. */
   readonly #waiting = new Map<SimNode<L>, number>();
   readonly #awaited: AwaitedEvent;
   readonly #startMs: number;
@@ -63,12 +60,12 @@ export class Arrivals<L extends SimLife> {
 }
 
 /**
- * Returns how long an event took to reach a part of the members.
+ * Returns how long an event took to reach a given fraction of the members.
  *
  * @param timesMs the time at which the event reached each member, ascending.
- * @param members the number of all members.
- * @param ratio the part of the members, greater than 0 and at most 1.
- * @returns milliseconds, or undefined if the event did not reach this part of the members.
+ * @param members the total number of members.
+ * @param ratio the fraction of the members, greater than 0 and at most 1.
+ * @returns milliseconds, or undefined if the event did not reach that many members.
  */
 export function reachedMs(timesMs: ArrayLike<number>, members: number, ratio: number): number | undefined {
   assert(ratio > 0 && ratio <= 1, "a ratio of the members is above 0 and at most 1");

@@ -1,7 +1,7 @@
 /** Counts false positives: running members wrongly declared failed. See section V of the Lifeguard paper. */
 import type { Roles, SimMember } from "./roles.ts";
 
-/** Numbers of false positives. If several members declare the same member failed, each declaration counts. */
+/** False positive counts. If several members declare the same member failed, each declaration counts. */
 export interface FalsePositives {
   /** How often a member without a simulated fault was declared failed. */
   readonly all: number;
@@ -23,7 +23,7 @@ export interface FalsePositives {
   readonly byPartition: number;
 }
 
-/** Maximum number of false positives that are stored with their time. The SVG picture shows these times. */
+/** The maximum number of false positives whose times are stored for the SVG chart. */
 const TIMES_MAX = 1_000;
 
 /** Counts false positives. {@linkcode onFailed} must be called for every `member-failed` event. */

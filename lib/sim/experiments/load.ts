@@ -17,11 +17,11 @@ export interface QueueDepth {
   readonly max: number;
 }
 
-/** The queues of messages that wait for gossip: one of memberlist and three of Serf. */
+/** The gossip queues: one in memberlist and three in Serf. */
 export const QUEUES = ["membership", "intent", "event", "query"] as const;
 export type QueueName = typeof QUEUES[number];
 
-/** Measures the traffic and the queues of a cluster, from the creation of this object on. */
+/** Measures a cluster's traffic and queue lengths, starting when this object is created. */
 export class LoadMeter {
   readonly #cluster: SimCluster<SerfLife>;
   readonly #before: number[];
@@ -37,7 +37,7 @@ export class LoadMeter {
 
   /**
    * Reads the current queue lengths of all running members.
-   * @param sinceMs time since the previous call. A member that runs now counts as running for all of this time.
+   * @param sinceMs time since the previous call. A running member is assumed to have run for the whole interval.
    */
   sample(sinceMs: number): void {
     for (const node of this.#cluster.nodes) {

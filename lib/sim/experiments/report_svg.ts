@@ -51,8 +51,8 @@ export function renderReportSvg(report: TrialReport): string {
 
 function drawSpread({ events, scenario }: TrialReport, box: Box): string[] {
   const drawn = events.slice(0, EVENTS_MAX);
-  // The time axis ends soon after the events have reached 99 % of the members. The last members can be much later, for
-  // example after a partition. An axis for all members would then compress the curves.
+  // End the time axis soon after the events reach 99 % of the members. The rest can take much longer, for example after
+  // a partition, so including them would squash the curves.
   const spreadMs = drawn.map((event) => event.p99 ?? event.p50 ?? event.curve.at(-1)?.[0] ?? 0);
   // The time from an event to the end of the simulation.
   const lastsMs = (event: EventReach) => scenario.durationMs - event.atMs;
@@ -142,7 +142,7 @@ function drawDeath(death: DeathReach, y: number, at: (ms: number) => number, dur
   const allMs = all === null ? durationMs : atMs + all;
   const parts = [textAt(at(0) - 8, y + 16, member, "tick", "end"), bar("unnoticed", atMs, firstMs)];
   if (first !== null) {
-    // The bar lasts from the first to the last detection. This time is usually short, so the bar has a minimum width.
+    // The bar spans the first to the last detection. That interval is usually short, so enforce a minimum width.
     parts.push(
       bar(
         all === null ? "spreading open" : "spreading",

@@ -4,7 +4,7 @@ import { QUEUES } from "./load.ts";
 import { type Scenario } from "./scenario.ts";
 import type { DeathReach, EventReach, JoinReport, Spread, TrialReport } from "./trial_report.ts";
 
-/** The maximum number of user events in the text. The same maximum applies to killed members. */
+/** The maximum number of user events to list. The same limit applies to killed members. */
 const LISTED_MAX = 20;
 
 /** Returns all results as text, without a newline at the end. */

@@ -14,7 +14,7 @@ export type SimMember = SimNode<SerfLife>;
 export class Roles {
   /** Members that are killed and not restarted. */
   readonly victims: readonly SimMember[];
-  /** Slow members: their processes stop repeatedly for some seconds. */
+  /** The slow members, whose processes repeatedly pause for a few seconds. */
   readonly slow: ReadonlySet<SimMember>;
   /** The members to restart, in this order. A member that is restarted several times is listed several times. */
   readonly churned: readonly SimMember[];

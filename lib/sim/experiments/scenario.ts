@@ -11,7 +11,7 @@ export interface Scenario {
   readonly profile: ProfileName;
   /** Any 32-bit integer. @default {1} */
   readonly seed: number;
-  /** Duration of the simulation, from the moment when the cluster is complete. @default {60000} */
+  /** How long the simulation runs after the cluster has formed. @default {60000} */
   readonly durationMs: number;
   /** Share of lost datagrams. @default {0} */
   readonly lossRatio: number;
@@ -31,7 +31,7 @@ export interface Scenario {
   readonly partitionRatio: number;
   /** Duration of the partition. @default {durationMs / 2} */
   readonly partitionMs: number;
-  /** Number of slow members. The process of a slow member stops repeatedly. @default {0} */
+  /** Number of slow members, whose processes pause repeatedly. @default {0} */
   readonly slow: number;
   /** How long a slow member pauses. @default {4000} */
   readonly slowBlockedMs: number;
@@ -59,15 +59,15 @@ export const EVENT_AT_MS = 1_000;
 export const CHURN_DOWN_MS = 10_000;
 /**
  * Returns the maximum number of members that restart: half of the members that are neither killed nor slow. The other
- * half runs all the time, for the measurements.
+ * half stays up so that it can be measured.
  */
 export function churnableMembers({ nodes, kill, slow }: Pick<Scenario, "nodes" | "kill" | "slow">): number {
   return Math.floor((nodes - kill - slow) / 2);
 }
 
 /**
- * Estimates the memory that a simulation needs. All members share equal records about another member. After a
- * failure, each member has a record of its own about the failed one, and these records need most of the memory.
+ * Estimates how much memory a simulation needs. Identical member records are shared between members. After a failure,
+ * however, each member keeps its own record of the failed member, and these records dominate memory use.
  *
  * The sizes were measured with 400 to 2 000 members.
  * @returns the bytes on the heap after a garbage collection, and the maximum for the whole process.

@@ -50,7 +50,7 @@ export function px(value: number): string {
   return String(Math.round(value * 10) / 10);
 }
 
-/** Draws one line of text. @param anchor the part of the text that is at `x`. */
+/** Draws one line of text. @param anchor how the text is aligned relative to `x`. */
 export function textAt(
   x: number,
   y: number,

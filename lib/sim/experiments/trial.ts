@@ -25,7 +25,7 @@ import {
 const FORMING_NODES_MAX = 50;
 /** Maximum time until all members have joined. */
 const JOIN_LIMIT_MS = 150_000;
-/** Maximum time until the messages about the start of a large cluster have spread. */
+/** The time limit for the startup gossip of a large cluster to die down. */
 const SETTLE_LIMIT_MS = 60_000;
 /** Delay before a failed join is retried. */
 const JOIN_RETRY_MS = 1_000;
@@ -39,7 +39,7 @@ export interface TrialProgress {
   readonly phase: "forming" | "joining" | "running";
   /** The virtual time since the start of the phase. */
   readonly doneMs: number;
-  /** In the phase `running`: its duration. In the other phases: the time limit of the phase. */
+  /** The duration of the `running` phase, or the time limit of any other phase. */
   readonly ofMs: number;
 }
 
@@ -76,7 +76,7 @@ export class Trial {
     this.#scenario = scenario;
     const { nodes, seed, profile } = scenario;
     const options = { seed, size: nodes, checked: false, traced: false, logLevel: LogLevel.error };
-    // Compression would take most of the CPU time. So the traffic is measured without compression.
+    // Measure the traffic without compression, which would otherwise take most of the CPU time.
     this.#cluster = new SerfCluster(options, () => ({ memberlist: { profile, compression: false } }));
     const { lossRatio, duplicateRatio, reorderRatio, latencyMs, jitterMs } = scenario;
     this.#cluster.world.faults.setEverywhere({
@@ -171,7 +171,7 @@ export class Trial {
     return isDone();
   }
 
-  /** Begins the phase `running`: schedules all faults and events. */
+  /** Starts the `running` phase by scheduling all faults and events. */
   #begin(): LoadMeter {
     const cluster = this.#cluster;
     const { events, durationMs, slowBlockedMs, slowRunningMs } = this.#scenario;
@@ -236,7 +236,7 @@ export class Trial {
   }
 
   /**
-   * Starts to measure how long an event needs to reach each member. Members that are killed or restarted are left out,
+   * Starts measuring how long an event takes to reach each member. Members that are killed or restarted are left out,
    * because they can miss the event.
    */
   #track(type: string, subject: string, about: SimMember): Tracked {

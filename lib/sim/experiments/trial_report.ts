@@ -5,8 +5,8 @@ import type { QueueDepth, QueueName, Traffic } from "./load.ts";
 import type { Scenario } from "./scenario.ts";
 
 /**
- * Milliseconds until an event had reached 50 %, 99 %, 99.99 % and all of the members. Null if the event did not reach
- * so many members.
+ * The milliseconds an event took to reach 50 %, 99 %, 99.99 % and all of the members. Null if it never reached that
+ * many.
  */
 export interface Spread {
   readonly p50: number | null;
@@ -41,11 +41,11 @@ export interface DeathReach extends Reach {
   readonly first: number | null;
 }
 
-/** How long members needed to join the cluster. */
+/** How long members took to join the cluster. */
 export interface JoinReport {
   /**
-   * Which members joined while the time was measured. "all": all members of a small cluster. "one": one new member of a
-   * large cluster that already existed.
+   * Whose joins were timed. "all": all members of a small cluster. "one": one new member of a large cluster that
+   * already existed.
    */
   readonly who: "all" | "one";
   /** Time until all members had all others in their lists. Null if the join was not complete in time. */
