@@ -6,7 +6,7 @@ import type { MemberReport } from "../report/report.ts";
 import type { SourceEvent } from "../http/cluster_source.ts";
 import { countText } from "./format.ts";
 
-/** A `note` or a `warning` is a sentence from the history of the agents. */
+/** `note` and `warning` entries hold a sentence from the agents' history. */
 export type ActivityKind =
   | "join"
   | "fail"
@@ -32,9 +32,9 @@ export interface Activity {
    * query.
    */
   readonly names: readonly string[];
-  /** The payload of a user event or a query, as text, the sentence of a note, or what an update has changed. Otherwise "". */
+  /** The entry's text: a user event or query payload, a note's sentence, or a description of an update. Otherwise "". */
   readonly payload: string;
-  /** True for user events that the page has not received itself. The agents remember only their names and number. */
+  /** True for user events that the page knows only from the agents' history, which keeps just names and counts. */
   readonly isRemembered?: true;
 }
 
@@ -42,7 +42,7 @@ export interface Activity {
 export const ACTIVITIES_MAX = 1000;
 /** The maximum number of names that an entry keeps. */
 export const NAMES_MAX = 50;
-/** The time after the first event of an entry in which similar events are added to this entry. */
+/** Similar events are merged into an entry for this long after its first event. */
 export const MERGE_MS = 5000;
 const PAYLOAD_CHARS_MAX = 200;
 
@@ -56,7 +56,7 @@ const KINDS: Readonly<Record<SourceEvent["event"], ActivityKind>> = {
   query: "query",
 };
 
-/** The kind of the activity after which a member has this status. */
+/** Maps each member status to the kind of activity that leads to it. */
 export const STATUS_KINDS: Readonly<Partial<Record<MemberReport["status"], ActivityKind>>> = {
   alive: "join",
   failed: "fail",
@@ -76,7 +76,7 @@ export function activityOf(event: SourceEvent, id: number): Activity {
   };
 }
 
-/** Creates one entry for the members with the same change. */
+/** Creates update entries, grouping members that had the same change. */
 export function updatesOf(
   changes: readonly { readonly name: string; readonly text: string }[],
   atMs: number,
@@ -114,8 +114,8 @@ export function withActivity(list: readonly Activity[], next: Activity): readonl
 }
 
 /**
- * Adds an event that the page has just received, unless a history has told of this change already. An agent notes a change
- * in its history a second before it sends the event.
+ * Adds a newly received event, unless the history already reported the same change. An agent records a change in its
+ * history a second before it sends the event.
  */
 export function withReceived(list: readonly Activity[], next: Activity): readonly Activity[] {
   const isChange = ({ kind }: Activity) =>
@@ -130,8 +130,8 @@ export function withReceived(list: readonly Activity[], next: Activity): readonl
 }
 
 /**
- * The number of members in an entry, such as `2 members`. Beyond the names that an entry keeps, only the events are
- * counted. Updates of one member can follow each other, so their number is not that of the members.
+ * Formats an entry's member count, such as `2 members`. Once the name list is full, only the event count is known. For
+ * updates, that can exceed the member count, because one member can be updated repeatedly.
  */
 export function membersText({ kind, count, names }: Activity): string {
   if (names.length < NAMES_MAX || count === names.length) return countText(names.length, "member");

@@ -13,10 +13,10 @@ export interface View {
   readonly search: string;
 }
 
-/** Changes within this time share an entry in the browser's history: typed letters, or an arrow key that is held down. */
+/** Changes less than this far apart share a browser history entry, for example while typing or holding an arrow key. */
 const TOGETHER_MS = 500;
 
-/** Reads the part of an address after `#`. Unknown fields are ignored. */
+/** Parses the URL fragment. Unknown fields are ignored. */
 export function viewOf(hash: string): View {
   const fields = new URLSearchParams(hash.replace(/^#/, ""));
   const status = fields.get("status") ?? "";
@@ -34,8 +34,8 @@ export function hashOf(view: View): string {
 }
 
 /**
- * Writes views to the address. Of the changes that share an entry in the browser's history, it writes only the first and
- * the last: Safari and Firefox throw an error after 100 or 200 changes within some seconds.
+ * Writes the view to the URL. When several changes share a browser history entry, only the first and last are written,
+ * because Safari and Firefox throw after 100 or 200 changes within a few seconds.
  */
 export class AddressWriter {
   #changedAtMs = -Infinity;
@@ -50,7 +50,7 @@ export class AddressWriter {
     else history.pushState(null, "", address);
   }
 
-  /** Called when the browser shows another entry of its history. The next change then gets an entry of its own. */
+  /** Called when the browser navigates to another history entry. The next change then gets its own entry. */
   onMoved(): void {
     clearTimeout(this.#timer);
     this.#changedAtMs = -Infinity;
@@ -60,11 +60,11 @@ export class AddressWriter {
 /** @returns the view, and a function that changes some of its fields. */
 export function useView(): [View, (change: Partial<View>) => void] {
   const [view, setView] = useState(() => viewOf(location.hash));
-  /** The newest view. The address can be older. */
+  /** The latest view. The URL may lag behind it. */
   const current = useRef(view);
   const writer = useMemo(() => new AddressWriter(), []);
   useEffect(() => {
-    // The user has pressed Back or Forward, or has edited the address.
+    // The user pressed Back or Forward, or edited the URL.
     const onPopState = () => {
       writer.onMoved();
       setView(current.current = viewOf(location.hash));

@@ -34,7 +34,7 @@ export async function get<T>(path: string, signal: AbortSignal | null = null): P
 }
 
 /**
- * Starts to receive the events of the cluster. Throws the same errors as {@linkcode get}.
+ * Opens the cluster's event stream. Throws the same errors as {@linkcode get}.
  * @param onHeard see {@linkcode readEvents}.
  */
 export async function eventStream(

@@ -20,7 +20,7 @@ export interface ClusterState {
   readonly link: Link;
   /** Why the connection was lost, or why the agent refused the token; else "". */
   readonly linkError: string;
-  /** When the agent was last heard, if the connection is lost. The page then shows the state of this time. */
+  /** If the connection is lost, when the agent was last heard from. The page shows the state as of that time. */
   readonly lostAtMs: number;
   /** The report of the agent that serves the page; undefined before the first report. */
   readonly self: AgentReport | undefined;
@@ -49,30 +49,30 @@ export const INITIAL: ClusterState = {
 
 /** Interval at which the page shows new events. */
 const BATCH_MS = 200;
-/**
- * The interval between two requests for a report. The second value is added for each member in the cluster, because
- * large reports cost more.
- */
+/** The polling interval for reports: a base value plus a per-member amount, because large reports cost more. */
 const REFRESH_MS = 60_000;
 const REFRESH_MS_PER_MEMBER = 50;
 /**
- * The time from a join, failure, leave or reap of a member to the next request for a report. The second value is added
- * for each member in the cluster.
+ * The delay before fetching a report after a member joins, fails, leaves or is reaped: a base value plus a per-member
+ * amount.
  */
 const SETTLE_MS = 5000;
 const SETTLE_MS_PER_MEMBER = 5;
 /**
- * The time until the page requests new findings, if the agent wrote the last ones too early: less than `SETTLE_MS`
- * after a join, failure, leave or reap of a member. Also the time after a member has lost or gained a tag.
+ * The delay before refetching findings that were written too early, meaning less than `SETTLE_MS` after a member
+ * joined, failed, left or was reaped. The same delay applies after a member loses or gains a tag.
  */
 const FINDINGS_MS = 10_000;
-/** The time between two regular requests for the history, for which the agent asks 15 others. */
+/** The polling interval for the history. Each request makes the agent contact 15 other agents. */
 const HISTORY_MS = 300_000;
-/** The page requests so many changed members at once, in a cluster up to this size. Each costs the agent a report. */
+/**
+ * How many updated members the page reloads at once, and the largest cluster in which it does so. Each reload makes the
+ * agent build a report.
+ */
 const RELOADS_MAX = 4;
 const RELOADS_CLUSTER_MAX = 100;
 const RETRY_MS = 2000;
-/** The agent sends something every 15 s. After this silence, it or its host is gone. */
+/** The agent sends something every 15 s, so a silence this long means that the agent or its host is gone. */
 const SILENCE_MS = 35_000;
 
 /** Keeps the state of the page up to date. */
@@ -93,7 +93,7 @@ export class ClusterFeed {
   #historyAtMs = 0;
   #isReloading = false;
   #troubles = "";
-  /** The tags and addresses as the events have told them. A report can be ahead of the events, which are coalesced. */
+  /** Each member's tags and address according to the events. A report can be newer, because events are coalesced. */
   #announced = new Map<string, Announced>();
   /** Ends the connection that {@linkcode #followOnce} uses. */
   #connection = new AbortController();
@@ -138,7 +138,7 @@ export class ClusterFeed {
       await this.#load();
       this.#announced = new Map(this.state.members);
       void this.check();
-      void this.#loadHistory(); // Also has what happened while the page was not connected.
+      void this.#loadHistory(); // Also covers the time when the page was disconnected.
       for await (const { data } of events) this.#onEvent(JSON.parse(data));
     } finally {
       clearTimeout(timer);
@@ -146,7 +146,7 @@ export class ClusterFeed {
   }
 
   #onLost(linkError: string): void {
-    // Later attempts can reach the server, but not the agent behind it. They do not make the data newer.
+    // Keep the original time. A retry may reach the server but not the agent behind it, so the data is no fresher.
     const lostAtMs = this.state.link === "lost" ? this.state.lostAtMs : this.#heardAtMs;
     this.#set({ link: "lost", linkError, lostAtMs });
   }
@@ -164,7 +164,7 @@ export class ClusterFeed {
     this.#set({ isChecking: true });
     try {
       const diagnosis = await get<Diagnosis>("findings");
-      // No event announces a failed reload or a pause. A new finding is the sign that the history has something new.
+      // There is no event for a failed reload or a pause, so treat a new finding as a cue to reload the history.
       const known = this.state.diagnosis?.findings.map(subjectOf);
       if (known && diagnosis.findings.some((finding) => !known.includes(subjectOf(finding)))) {
         void this.#loadHistory();
@@ -187,7 +187,10 @@ export class ClusterFeed {
     if (member !== undefined) this.#set({ members: new Map(this.state.members).set(name, member) });
   }
 
-  /** Requests the report alone, which costs no traffic between agents. The regular request notices a lost agent. */
+  /**
+   * Fetches only the report, which causes no traffic between agents. Detecting a lost agent is left to the regular
+   * poll.
+   */
   async reloadReport(): Promise<void> {
     if (this.#isReloading) return;
     this.#isReloading = true;
@@ -201,7 +204,7 @@ export class ClusterFeed {
   onTroubles(troubles: string): void {
     if (troubles === this.#troubles) return;
     this.#troubles = troubles;
-    // The first diagnosis is on its way.
+    // The first diagnosis is still pending.
     if (this.state.diagnosis === undefined) return;
     this.#changedAtMs = Math.max(this.#changedAtMs, this.state.self!.writtenAtMs);
     if (!document.hidden) void this.check();
@@ -232,13 +235,11 @@ export class ClusterFeed {
       const { activities, self } = this.state;
       this.#set({ activities: withHistory(activities, history, self!.name, () => ++this.#activityId) });
     } catch {
-      // HashiCorp's agents keep no history. Then the timeline has the last change of each member.
+      // HashiCorp's agents keep no history, so the timeline falls back to each member's last status change.
     }
   }
 
-  /**
-   * Plans a request for a report in `delayMs`. If a request is already planned, only the earlier of the two is sent.
-   */
+  /** Schedules a report request in `delayMs`. If one is already scheduled, the earlier of the two wins. */
   #refreshAfter(delayMs: number): void {
     const atMs = Date.now() + delayMs;
     if (this.#refreshAtMs > Date.now() && this.#refreshAtMs <= atMs) return;
@@ -254,7 +255,8 @@ export class ClusterFeed {
       return;
     }
     const connection = this.#connection;
-    // `serf ui` keeps the event stream open when the agent behind it is stopped. So a missing report counts too.
+    // Treat a failed request as a lost connection, because `serf ui` keeps the event stream open when its agent is
+    // stopped.
     this.#load().catch(() => {
       this.#heardAtMs = this.#reportAtMs;
       connection.abort();
@@ -278,7 +280,7 @@ export class ClusterFeed {
         if (event.event === "member-reap") this.#announced.delete(member.name);
         else this.#announced.set(member.name, member);
       }
-      // On a member of version 1.2.0, a check that begins to fail or to pass, and a drain, show only as tags that go or come.
+      // With version 1.2.0 members, an added or removed tag is the only sign of a drain or a health check change.
       const hasOtherKeys = event.members.some(({ name, tags }) =>
         keysOf(members.get(name)?.tags) !== keysOf(tags)
       );
@@ -304,7 +306,10 @@ export class ClusterFeed {
     return updatesOf(changes, event.atMs, () => ++this.#activityId);
   }
 
-  /** Events have tags, but no copies. Until the next report, a member would be shown as drained beside its tag. */
+  /**
+   * Reloads updated members, because events carry tags but not copies. Otherwise, a member whose tag is back would
+   * still be shown as drained until the next report.
+   */
   #reloadCopies(): void {
     const { members } = this.state;
     if (document.hidden || members.size > RELOADS_CLUSTER_MAX) return;

@@ -8,30 +8,30 @@ export interface Column {
   readonly title: string;
   /** The minimum width in pixels. */
   readonly px: number;
-  /** It grows to this width before the columns with a share get any room. */
+  /** The preferred width. The column grows to this width before columns with a `share` get any extra space. */
   readonly wantedPx?: number;
-  /** Its share of the room that is left. */
+  /** The column's share of the remaining space. */
   readonly share?: number;
 }
 
-/** The width of a character, and the space beside a cell, in pixels. styles/members.css has the second number too. */
+/** The character width and the gap between cells, in pixels. The gap must match styles/members.css. */
 const CHAR_PX = 7.3;
 const GAP_PX = 12;
-/** A longer address is cut off, and so is a longer list of versions if the table has no room to spare. */
+/** Longer addresses are truncated. So are longer version lists, unless the table has room to spare. */
 const CHARS_MAX = 26;
 const WANTED_CHARS_MAX = 80;
-/** For the icon of a state, and the margins of the versions. */
+/** Extra width for the state icon and the margins around the versions. */
 const STATE_PX = 32;
 const NAME_CHARS_MAX = 18;
 const BOLD_FACTOR = 1.15;
-/** A table that is too narrow loses these columns, in this order. The panel of a member has their values. */
+/** The columns to drop, in order, if the table is too narrow. The member details panel still shows their values. */
 const SPARE: readonly Column["key"][] = ["version", "roundTrip", "failures"];
 
-/** The version of the agents has a column only while they differ. */
+/** Chooses the columns. The Serf version column appears only while the agents run different versions. */
 export function columnsFor(members: readonly MemberReport[], versions: HostVersions): Column[] {
   const widthOf = (texts: readonly string[], charsMin: number, charsMax = CHARS_MAX) =>
     CHAR_PX * Math.min(charsMax, texts.reduce((most, { length }) => Math.max(most, length), charsMin));
-  // The width must not change with the states, which change every few seconds in a rollout.
+  // Ignore the states when measuring. They change every few seconds during a rollout, and the width must stay stable.
   const deployed = Array.from(
     versions.values(),
     (own) => versionsText(own.map((each) => ({ ...each, state: "ok" }))),
@@ -62,7 +62,7 @@ export function columnsFor(members: readonly MemberReport[], versions: HostVersi
   ];
 }
 
-/** @returns undefined if the table is too narrow for one line in each row. */
+/** @returns undefined if the table is too narrow for single-line rows. */
 export function columnsWithin(columns: readonly Column[], widthPx: number): Column[] | undefined {
   for (let count = 0; count <= SPARE.length; count++) {
     const kept = columns.filter(({ key }) => !SPARE.slice(0, count).includes(key));

@@ -13,7 +13,7 @@ import type { Survey } from "./use_deployed.ts";
 import { useFirst } from "./use_first.tsx";
 import { Sentence } from "./visible_text.tsx";
 
-/** The number of names that the page shows until the user asks for all. */
+/** The number of deployments shown until the user expands the list. */
 const NAMES_MAX = 3;
 
 interface DeploymentsProps extends OnMember {
@@ -118,7 +118,7 @@ function Absent({ deployed: { down, silent, older, cut }, onMember }: { deployed
 
 interface VersionsProps extends IsNew, OnMember {
   readonly deployment: Deployment;
-  /** False if a rollout on the page shows it. */
+  /** False if a rollout on the page already shows the failed run. */
   readonly showsFailedRun: boolean;
 }
 
@@ -156,7 +156,7 @@ function Versions({ deployment, showsFailedRun, isNew, onMember }: VersionsProps
   );
 }
 
-/** Tells why the last release was rolled back, if one of its runs has failed. */
+/** Explains why the last release was rolled back, if one of its runs failed. */
 function TakenBack({ release }: { release: LastRelease }) {
   const { failedRun } = release;
   if (failedRun === undefined) return null;

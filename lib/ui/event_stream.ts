@@ -13,7 +13,7 @@ const EVENT_CHARS_MAX = 1 << 24;
 
 /**
  * Yields each event when it has arrived completely. Comments and unknown fields in the stream are ignored.
- * @param onHeard called whenever something arrives, also a comment.
+ * @param onHeard called whenever data arrives, even if it is only a comment.
  * @throws {Error} when an event is too long, or when the body cannot be read.
  */
 export async function* readEvents(

@@ -10,7 +10,7 @@ const ECHO_CODES: readonly FindingCode[] = ["handler-failed", "check-failing", "
 export interface Faults {
   /** The findings that do not just repeat the error of a failed run. */
   readonly findings: readonly Finding[];
-  /** One for each entry of the list. The findings that repeat an error come last in the group of their run. */
+  /** One group per list entry. Findings that repeat a run's error come last in that run's group. */
   readonly groups: readonly FindingGroup[];
 }
 
@@ -23,7 +23,10 @@ export function faultsOf(all: readonly Finding[]): Faults {
   return { findings, groups };
 }
 
-/** Splits a text such as `It fails on web1 (10.0.0.1:7946): exit status 3.` before the error. Without one, `cause` is "". */
+/**
+ * Splits a message such as `It fails on web1 (10.0.0.1:7946): exit status 3.` into a headline and a cause. If the
+ * message gives no cause, `cause` is "".
+ */
 export function splitCause(text: string): { readonly headline: string; readonly cause: string } {
   const at = text.indexOf(": ");
   return at < 0
@@ -36,12 +39,12 @@ export function isTold(failure: string, findings: readonly Finding[]): boolean {
   return failure !== "" && findings.some(({ text }) => text.includes(failure.replace(/\.$/, "")));
 }
 
-/** @returns the first of the failed runs, if each member of the finding has one with the same error. */
+/** @returns the first matching run, if every member in the finding has a failed run with the same error. */
 function echoedRun(
   { code, severity, members, text }: Finding,
   runs: readonly Finding[],
 ): Finding | undefined {
-  // An error must not disappear among the details of a warning.
+  // Never bury an error in the details of a warning.
   if (!ECHO_CODES.includes(code) || severity === "error") return undefined;
   const same = runs.filter((run) => isTold(splitCause(text).cause, [run]));
   const own = members.map((member) => same.find((run) => run.members.includes(member)));

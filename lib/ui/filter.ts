@@ -4,10 +4,7 @@ import { termsOf } from "../report/member_filter.ts";
 import type { MemberReport } from "../report/report.ts";
 import { STATUS_RANK } from "../report/trouble.ts";
 
-/**
- * The columns by which the table can be sorted. Sorted by `status`, the table begins with the members that have
- * problems.
- */
+/** The sortable columns. Sorting by `status` puts members with problems first. */
 export type SortKey =
   | "status"
   | "name"
@@ -30,7 +27,7 @@ export interface TagCount {
   readonly count: number;
 }
 
-/** The maximum number of different values of a tag for which the page offers filters. */
+/** The page offers filters only for tags with at most this many distinct values. */
 const TAG_VALUES_MAX = 30;
 
 /** Adds a tag to the text of a search, or removes the tag if the text already has it. */
@@ -94,8 +91,10 @@ export function problemsOf(findings: readonly Finding[]): Problems {
   return problems;
 }
 
-/** @returns a sorted copy of `members`. Sorted by status, it begins with the failed members. Then come the
- * members with errors, and then those with warnings. Among the rest, the hosts that deploy something come first. */
+/**
+ * @returns a sorted copy of `members`. Sorting by status puts failed members first, then members with errors, then
+ *   members with warnings. Among the rest, hosts with deployments come first.
+ */
 export function sortMembers(
   members: readonly MemberReport[],
   { key, isDescending }: Sort,

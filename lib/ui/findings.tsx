@@ -14,15 +14,15 @@ import { Sentence } from "./visible_text.tsx";
 
 /** The maximum number of members that a finding shows as buttons. */
 const MEMBERS_MAX = 6;
-/** The number of entries that the list shows until the user asks for all. Each entry is always shown whole. */
+/** The number of entries shown until the user expands the list. Entries are never truncated. */
 const ENTRIES_MAX = 3;
 
 interface FindingsProps {
   readonly cluster: ClusterState;
   readonly faults: Faults;
-  /** What the page knows to be broken, even if the diagnosis is older. */
+  /** The problems that the page knows about, even if the last diagnosis predates them. */
   readonly troubles: readonly string[];
-  /** A small cluster needs little room for its table. The list then shows twice as many entries. */
+  /** True for a small cluster. Its member table takes little space, so the list shows twice as many entries. */
   readonly isSmall: boolean;
   readonly nowMs: number;
   readonly onCheck: () => void;
@@ -59,7 +59,7 @@ export function Findings({ cluster, faults, troubles, isSmall, nowMs, onCheck, o
   );
 }
 
-/** The top of the page says which services are reduced, and is newer. */
+/** Shows the diagnosis notes. Omits reduced services, because the top of the page has fresher data about them. */
 function Notes({ diagnosis: { notes = [], remarks = [], unchecked } }: { diagnosis: Diagnosis }) {
   const paragraph = (style: string) => (text: string) => (
     <p class={style} key={text}>
@@ -77,7 +77,7 @@ function Notes({ diagnosis: { notes = [], remarks = [], unchecked } }: { diagnos
   );
 }
 
-/** The numbers in a text change with each diagnosis. An entry that the user has opened must stay open. */
+/** Builds a key that ignores durations, which change with each diagnosis, so that an expanded entry stays open. */
 function keyOf([{ code, text, members }]: FindingGroup): string {
   return JSON.stringify([code, members, text.replace(/\d[\d.]* (?:ms|s|min|h|days)\b/g, "")]);
 }

@@ -39,12 +39,12 @@ export function countText(count: number, noun: string): string {
   return `${numberText(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-/** A number with a comma for each thousand. */
+/** Formats a number with commas as thousands separators. */
 export function numberText(count: number): string {
   return String(count).replace(/\B(?=(\d{3})+$)/g, ",");
 }
 
-/** Leaves out the middle of a long name: names that are alike differ at their end. */
+/** Truncates a long name in the middle, because similar names tend to differ at the end. */
 export function shortName(name: string): string {
   const chars = [...name];
   return chars.length <= 24 ? name : `${chars.slice(0, 10).join("")}\u2026${chars.slice(-13).join("")}`;

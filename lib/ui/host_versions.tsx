@@ -11,7 +11,7 @@ export interface HostVersion {
   readonly state: RunGroup["state"];
 }
 
-/** By the name of the member. */
+/** The deployed versions, keyed by member name. */
 export type HostVersions = ReadonlyMap<string, readonly HostVersion[]>;
 
 export function hostVersionsOf(deployed: Deployed | undefined): HostVersions {
@@ -22,7 +22,7 @@ export function hostVersionsOf(deployed: Deployed | undefined): HostVersions {
       return run.members.map((member) => ({ ...shown, member }));
     })
   );
-  // A narrow column has room only for the first ones.
+  // Put versions that are not `ok` first, because a narrow column only has room for the first few.
   const sorted = all.toSorted((a, b) => Number(a.state === "ok") - Number(b.state === "ok"));
   return Map.groupBy(sorted, ({ member }) => member);
 }

@@ -26,7 +26,7 @@ const SHAPES = {
   search: "M5.2 2a3.2 3.2 0 1 0 0 6.4a3.2 3.2 0 1 0 0-6.4zM7.6 7.6L10.4 10.4",
 };
 
-/** The icons of which the line is the outline of a filled shape. */
+/** The icons that are filled instead of stroked. */
 const FILLED: readonly IconName[] = ["alive", "event", "running"];
 
 /** The names of the icons, among them each status and each kind of activity. */

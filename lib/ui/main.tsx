@@ -29,13 +29,13 @@ import { escapeAllText } from "./visible_text.tsx";
 
 /** The interval at which the page updates durations such as `12 min`. */
 const TICK_MS = 10_000;
-/** A member must be selected for this time before the page requests the member's history. */
+/** How long a member must stay selected before the page requests its history. */
 const SELECTION_MS = 150;
-/** After this time, a failed rollout counts as a problem only through what it has left broken. */
+/** How long a failed rollout counts as a problem. After that, only what it left broken counts. */
 const FAILURE_MS = 600_000;
 /** The lower parts of the page. A narrow screen shows one at a time. */
 const PANES = ["Members", "Timeline", "Map"] as const;
-/** A table of up to this many members takes only the room that it needs. */
+/** With up to this many members, the table is only as tall as its rows. */
 const SMALL_CLUSTER_MAX = 12;
 
 function App() {
@@ -135,8 +135,9 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
 }
 
 /**
- * Follows the state of the services. No event announces it unless a tag changes, so it is requested with each survey.
- * @returns also `troubles`, the sentences about what is broken. The page knows them before a diagnosis finds the causes.
+ * Tracks the state of the services. There is no event for a state change unless a tag changes too, so the report is
+ * refetched after each deployment poll.
+ * @returns the services, and `troubles`: one sentence per problem, available before a diagnosis finds the causes.
  */
 function useServices(cluster: ClusterFeed, { self, members }: ClusterState, survey: Survey) {
   const { services, problems } = useMemo(
@@ -154,11 +155,11 @@ function useServices(cluster: ClusterFeed, { self, members }: ClusterState, surv
   return { services, troubles };
 }
 
-/** Loads the history of the selected member. Escape ends the selection. */
+/** Loads the history of the selected member. Escape clears the selection. */
 function useSelection(cluster: ClusterFeed, selected: string, select: (member: string) => void): void {
   useEffect(() => {
     if (selected === "") return;
-    // Wait before the request, because an arrow key that is held down selects many members in a second.
+    // Debounce the request, because holding down an arrow key selects many members per second.
     const timer = setTimeout(() => void cluster.reload(selected), SELECTION_MS);
     return () => clearTimeout(timer);
   }, [selected]);

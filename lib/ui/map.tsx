@@ -165,7 +165,7 @@ function describe(sites: readonly Site[], outliers: readonly MemberCoordinate[])
   return countText(sites.length, "site") + far;
 }
 
-/** Scales the points so that they fill the map. Rotates them if the map is higher than wide. */
+/** Scales the points so that they fill the map. Rotates them if the map is taller than it is wide. */
 function arrange(
   coordinates: readonly MemberCoordinate[],
   points: readonly Point[],
@@ -225,7 +225,7 @@ function nearestPlace(places: readonly Place[], x: number, y: number): Place | u
   return nearest;
 }
 
-/** Draws all members as one path, which is faster than many circles. A dot is a line without length. */
+/** Draws all members as one path, which is faster than many circles. A dot is a zero-length line. */
 function dots(places: readonly Place[]): string {
   return places.map(({ x, y }) => `M${x.toFixed(1)} ${y.toFixed(1)}h0`).join("");
 }
@@ -258,7 +258,7 @@ function Links({ sites, centres }: { sites: readonly Site[]; centres: readonly P
   );
 }
 
-/** Draws the scale of the map: a line, and the round-trip time for which its length stands. */
+/** Draws the map's scale bar, labelled with the round-trip time that its length represents. */
 function Scale({ pxPerSecond, width, height }: { pxPerSecond: number; width: number; height: number }) {
   const longest = 1000 * width / 4 / pxPerSecond;
   const decade = 10 ** Math.floor(Math.log10(longest));

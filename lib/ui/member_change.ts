@@ -8,8 +8,8 @@ import { listNames } from "../base/human_text.ts";
 export type Announced = Pick<MemberReport, "address" | "tags">;
 
 /**
- * @param services the tags of the member that belong to checks.
- * @returns words that follow one name or several, such as `stopped serving web`.
+ * @param services the member's tags that are set by health checks.
+ * @returns a phrase to follow one or more member names, such as `stopped serving web`.
  */
 export function changeText(
   before: Announced | undefined,

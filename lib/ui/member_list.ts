@@ -7,7 +7,7 @@ export function membersOf({ members }: AgentReport): Map<string, MemberReport> {
   return new Map(members.map((member) => [member.name, member]));
 }
 
-/** Changes the member list after an event. The next report adds what the event does not contain. */
+/** Applies an event to the member list. The next report fills in the details that the event lacks. */
 export function applyChange(
   members: Map<string, MemberReport>,
   { atMs, event, members: changed }: Extract<SourceEvent, { members: unknown }>,

@@ -6,7 +6,7 @@ import { type Problems, type Sort, type SortKey, toggleTag } from "./filter.ts";
 import type { HostVersions } from "./host_versions.tsx";
 import { Row } from "./member_row.tsx";
 
-/** The height of a row with one line, and with two lines. styles/members.css has the same numbers. */
+/** The heights of single-line and two-line rows. These must match styles/members.css. */
 const ROW_PX = 32;
 const TALL_ROW_PX = 54;
 /** The number of rows that are rendered above and below the visible rows, for smooth scrolling. */
@@ -44,7 +44,7 @@ export function MemberTable(props: TableProps) {
   const columns = fitting ?? props.columns;
   const rowPx = fitting === undefined ? TALL_ROW_PX : ROW_PX;
   useLayoutEffect(() => observeView(body.current!, setView), []);
-  // Another filter or order shows other rows, so the table begins at the top again.
+  // Scroll back to the top when the filter or sort order changes, because the rows are then different.
   useEffect(() => {
     body.current!.scrollTop = 0;
     setActive(-1);

@@ -4,7 +4,7 @@ import { printableLine } from "../base/printable.ts";
 /** The number of characters at the end of a long name that are always shown. */
 const END_CHARS = 12;
 
-/** A member's name. If it is too long, its middle is left out, because names that are alike differ at their end. */
+/** Shows a member's name. Long names are truncated in the middle, because similar names tend to differ at the end. */
 export function Name({ name }: { name: string }) {
   const chars = [...printableLine(name)];
   if (chars.length <= 2 * END_CHARS) return <bdi>{name}</bdi>;

@@ -6,7 +6,7 @@ import { excerptOf } from "../deploy/model/log_lines.ts";
 
 const EXCERPT_LINES = 5;
 
-/** Shows the lines of a command that most likely have the cause of a failure, and the rest on request. */
+/** Shows the output lines that are most likely to explain a failure, with a button to show the rest. */
 export function Output({ lines }: { lines: readonly string[] }) {
   const [isExpanded, setExpanded] = useState(false);
   if (lines.length === 0) return null;
@@ -28,7 +28,7 @@ export function Output({ lines }: { lines: readonly string[] }) {
   );
 }
 
-/** Shows what the handlers of a failed run have printed, unless its failure says it all, and what its check explains. */
+/** Shows a failed run's handler output (unless the failure message covers it) and its health check's explanation. */
 export function RunOutput(
   { failure, output, explanation }: Pick<FailedRun, "failure" | "output" | "explanation">,
 ) {

@@ -10,9 +10,7 @@ export interface Point {
   readonly y: number;
 }
 
-/**
- * The number of steps in which {@linkcode principalAxis} calculates its result. Each step makes the result more exact.
- */
+/** The number of power iterations in {@linkcode principalAxis}. Each one makes the result more accurate. */
 const ROUNDS = 50;
 
 /**

@@ -19,7 +19,7 @@ const RESULT_ICONS = { ok: "ok", failed: "failed", unknown: "warning" } as const
 interface HostRow extends Partial<RunningHost> {
   readonly member: string;
   readonly icon: IconName;
-  /** In place of `lastLine`. */
+  /** The output to show instead of `lastLine`. */
   readonly output?: readonly string[];
 }
 
@@ -30,9 +30,9 @@ export interface IsNew {
 
 interface RolloutProps extends IsNew, OnMember {
   readonly view: RolloutView;
-  /** True if a host has its version. Otherwise a rollback would take back an earlier one. */
+  /** True if any host has this rollout's version. If none does, a rollback would undo an earlier rollout. */
   readonly hasBegun: boolean;
-  /** What a host has recorded of its failure, which is more than the view has. */
+  /** A host's record of the failed run, which has more detail than `view`. */
   readonly failedRun: FailedRun | undefined;
 }
 
@@ -41,7 +41,7 @@ export function Rollout({ view, hasBegun, failedRun, isNew, onMember }: RolloutP
   const sending = view.sending?.isOver === false ? view.sending : undefined;
   const reason = end?.fault ??
     (sending ? `Sending ${filesText(sending)} to ${countText(sending.hosts, "host")}` : waiting);
-  // Without its leader, neither the size nor the age of a rollout is known.
+  // A rollout's size and age are unknown if its leader is unavailable.
   const isKnown = total > 0 || end !== undefined;
   const rows = rowsOf(view).map((row) => {
     if (row.member === failedRun?.member) return { ...row, ...failedRun, lastLine: "" };
@@ -101,7 +101,7 @@ function AutoRollback({ view: { autoRollback } }: Pick<RolloutProps, "view">) {
   );
 }
 
-/** Advises a rollback if one is left to do. There is none after a first deployment or a repair. */
+/** Suggests a rollback if one is still needed. There is nothing to roll back after a first deployment or a repair. */
 function Advice({ view, hasBegun }: Pick<RolloutProps, "view" | "hasBegun">) {
   const { name, end, rollback, autoRollback } = view;
   const command = <code>{rollbackCommand(name)}</code>;
@@ -113,14 +113,14 @@ function Advice({ view, hasBegun }: Pick<RolloutProps, "view" | "hasBegun">) {
     return <p class="advice">To finish the rollback, repair the hosts and run {command}</p>;
   }
   if (end === undefined || end.isFirst || end.isRepair || !hasBegun) return null;
-  // The rollback can have had a selection or a version, which the view does not tell.
+  // Don't suggest a command: the rollback may have specified hosts or a version, and the view does not say.
   if (rollback !== undefined) {
     return <p class="advice">To finish, repair the hosts and repeat the rollback</p>;
   }
   return <p class="advice">To roll back, run {command}</p>;
 }
 
-/** The agent cuts its lists, and leaves out skipped hosts. So there can be fewer rows than `total`. */
+/** There can be fewer rows than `total`, because the agent truncates its lists and omits skipped hosts. */
 function Hosts({ rows, total, onMember }: { rows: readonly HostRow[]; total: number } & OnMember) {
   const [isExpanded, setExpanded] = useState(false);
   const shown = isExpanded ? rows : rows.slice(0, ROWS_MAX);

@@ -13,7 +13,7 @@ import { Sentence } from "./visible_text.tsx";
 
 /** The number of services that the page shows until the user asks for all. */
 const SHOWN_MAX = 8;
-/** The bar of a service with up to this many copies has a piece for each. */
+/** With up to this many copies, a service's bar has one segment per copy. */
 const PIECES_MAX = 24;
 
 const ICONS: Readonly<Record<Level, IconName>> = {
@@ -36,7 +36,7 @@ interface ServicesProps {
   readonly onSearch: (search: string) => void;
 }
 
-/** One button for each service, the worst first. A click shows only its members. */
+/** Shows one button per service, worst first. Clicking a button filters the members by that service. */
 export function Services({ services, search, onSearch }: ServicesProps) {
   const sorted = services.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
   const [shown, more] = useFirst(sorted, SHOWN_MAX, "service");
@@ -77,7 +77,7 @@ function troubleOf({ level, trouble }: ServiceState): string {
   return level === "down" ? `No healthy copies: ${trouble}` : trouble || "All copies are healthy";
 }
 
-/** Draws exactly the copies that the count beside it includes, so members that have left get no piece. */
+/** Draws the same copies that the adjacent count includes, so members that left get no segment. */
 function Bar({ service: { copies, parts } }: { service: ServiceState }) {
   const keyOf = ({ member, value }: Pick<Part, "member" | "value">) => `${value} ${member}`;
   const failing = new Set(parts.filter((part) => levelOf(part) === "failing").map(keyOf));
@@ -125,7 +125,7 @@ export function isDrained({ copies = [], status }: MemberReport): boolean {
     copies.every(({ state, isAtWork }) => state === "drained" && !isAtWork);
 }
 
-/** True if gossip says that a copy or a run fails on this member, which a diagnosis finds only later. */
+/** True if gossip reports a failing copy or a failed run on this member. A diagnosis takes longer to find these. */
 export function isBroken({ copies = [], failedRuns = [], status }: MemberReport): boolean {
   const fails = copies.some(({ state, isAtWork }) => state === "failing" && !isAtWork);
   return status === "alive" && (fails || failedRuns.length > 0);

@@ -17,8 +17,8 @@ export interface Site {
 }
 
 /**
- * The minimum radius of a site: a round-trip time in seconds. Round trips in a local network are shorter. So the map
- * never divides a local network into several sites.
+ * The minimum radius of a site, in seconds of round-trip time. Round trips within a local network are shorter, so the
+ * map never splits one into several sites.
  */
 const RADIUS_MIN = 0.005;
 /**
@@ -26,17 +26,15 @@ const RADIUS_MIN = 0.005;
  * with an error of 1.5.
  */
 const ERROR_MAX = 1;
-/**
- * The radius of a site, divided by the radius of the cluster. 90 % of all members are within the radius of the cluster.
- */
+/** A site's radius as a fraction of the cluster's radius, which is the radius that contains 90 % of the members. */
 const RADIUS_PART = 0.3;
 /** The minimum size of a site, as a fraction of all members. The members of a smaller group belong to no site. */
 const MEMBERS_PART_MIN = 0.01;
 /** The maximum number of sites. If there are more groups, only the largest groups are sites. */
 const SITES_MAX = 12;
 /**
- * Limits for the tag that is the label of a site with n members. At least `LABEL_INSIDE_MIN * n` members of the site
- * must have the tag. At most `LABEL_OUTSIDE_MAX * n` members outside of the site can have it.
+ * The thresholds for using a tag as the label of a site with n members. At least `LABEL_INSIDE_MIN * n` members inside
+ * the site must have the tag, and at most `LABEL_OUTSIDE_MAX * n` members outside it.
  */
 const LABEL_INSIDE_MIN = 0.8;
 const LABEL_OUTSIDE_MAX = 0.4;

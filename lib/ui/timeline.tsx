@@ -14,18 +14,12 @@ import { Sentence } from "./visible_text.tsx";
 /** The period that the chart of events shows. */
 const STRIP_MS = 3_600_000;
 const LANE_PX = 16;
-/**
- * The height of the vertical line for one event. The second value is added once for 10 events, twice for 100 events,
- * and so on.
- */
+/** The bar height for a single event, and the extra height for each tenfold increase in events. */
 const BAR_PX = 8;
 const BAR_PX_PER_DECADE = 2;
 /** The number of entries that the list shows at first, and that each click on "Show more" adds. */
 const PAGE = 100;
-/**
- * The number of members that an entry of the timeline names. If only one more member remains, the entry names this
- * member too.
- */
+/** The number of member names shown in a timeline entry. If only one more name remains, it is shown too. */
 const NAMES_SHOWN = 3;
 
 const LANES: readonly (readonly [kind: ActivityKind, title: string])[] = [

@@ -25,8 +25,8 @@ const KINDS: Readonly<Partial<Record<EntryKind, ActivityKind>>> = {
 };
 
 /**
- * Adds a history to the timeline. It replaces the changes that the page has noted in the period of the history, except
- * changed tags, which no history has. The user events that the page has received remain, because they have payloads.
+ * Merges a history into the timeline. Within the period that it covers, the history replaces the changes that the page
+ * recorded. Tag changes are kept because the history omits them, and received user events are kept for their payloads.
  * @param list the newest first.
  * @param self the name of the agent that serves the page.
  * @param nextId returns a number for a new entry.
@@ -41,7 +41,7 @@ export function withHistory(
   const beginMs = Math.min(...witnesses.map(({ beginMs, clockAheadMs }) => beginMs - clockAheadMs)) -
     SPREAD_MS;
   const told = toldActivities(history, self, nextId);
-  // The page hears of a change a moment after the agent has noted it. In between, the history was written.
+  // The page receives a change shortly after the agent records it, so a history written in between already has it.
   const isTold = ({ kind, atMs, names }: Activity) =>
     told.some((other) =>
       other.kind === kind && Math.abs(atMs - other.atMs) < MERGE_MS &&
@@ -58,7 +58,7 @@ export function withHistory(
 function toldActivities(history: ClusterHistory, self: string, nextId: () => number): readonly Activity[] {
   const { writtenAtMs } = history;
   const isSettled = (incident: Incident) => isCertain(incident) || incident.atMs <= writtenAtMs - SPREAD_MS;
-  // If an incident is too new for a majority, the timeline shows what the page's own agent has seen.
+  // If an incident is too recent for a majority to confirm it, show what the page's own agent saw.
   const incidents = history.incidents.filter((each) =>
     !isEvent(each) && each.isFromSplit !== true && (isSettled(each) || each.seenBy.includes(self))
   );
@@ -69,7 +69,7 @@ function toldActivities(history: ClusterHistory, self: string, nextId: () => num
     const next = { id: nextId(), kind: KINDS[kind]!, atMs, count: 1, names: [about], payload: "" };
     changes = withActivity(changes, next);
   }
-  // The sentences need the certain changes too, for example to tell how long a restart took.
+  // Include the confirmed changes too. The sentences need them, for example to say how long a restart took.
   const settled = incidents.filter((each) => isSettled(each) || !isChange(each));
   const sentences = tellHistory({ ...history, incidents: settled }, (ms) => clockText(ms, writtenAtMs))
     .filter(({ incidents }) => incidents.length === 0 || !incidents.every(isChange));

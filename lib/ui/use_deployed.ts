@@ -8,28 +8,28 @@ import type { Deployed } from "../deploy/model/inventory.ts";
 import type { AgentReport } from "../report/report.ts";
 import { get, RequestError } from "./api.ts";
 
-/** The shortest pause between two requests during a rollout. */
+/** The minimum delay between polls during a rollout. */
 const PAUSE_MS = 1000;
-/** With this, a page causes at most 100 calls a second. */
+/** The delay per member, which limits each page to causing 100 calls per second. */
 const PAUSE_MS_PER_MEMBER = 10;
-/** Without a rollout, the pause is longer by this factor. */
+/** The delay is multiplied by this factor when no rollout is running. */
 const REST_FACTOR = 5;
-/** The agent needs at most 7 s, also if members are silent. */
+/** The request timeout. The agent takes at most 7 s, even if some members do not respond. */
 const ANSWER_MS = 10_000;
 const AGENT_TOO_OLD = 501;
 
 /** The last answer of the agent. */
 export interface Survey {
   readonly deployed: Deployed | undefined;
-  /** When it arrived, by the clock of the browser. */
+  /** When the response arrived, according to the browser's clock. */
   readonly atMs: number;
-  /** Why there is no newer answer although one is due; else "". */
+  /** Why the data is out of date, or "" if it is current. */
   readonly fault: string;
 }
 
 const NO_SURVEY: Survey = { deployed: undefined, atMs: 0, fault: "" };
 
-/** @param isLive each new connection starts over, because the agent may have been upgraded. */
+/** @param isLive true while connected. Polling restarts on each reconnect, because the agent may have been upgraded. */
 export function useDeployed(isLive: boolean, memberCount: number): Survey {
   const [survey, setSurvey] = useState(NO_SURVEY);
   const size = useRef(0);
@@ -47,7 +47,7 @@ export function useDeployed(isLive: boolean, memberCount: number): Survey {
   return survey;
 }
 
-/** Without an answer, only the agent's own runs tell that the user misses something. */
+/** True if there are deployments to show. If polling fails, the agent's own runs are the only sign that any exist. */
 export function hasDeployments({ deployed, fault }: Survey, self: AgentReport | undefined): boolean {
   if (deployed === undefined) return fault !== "" && (self?.deployed ?? []).length > 0;
   return deployed.deployments.length + deployed.rollouts.length > 0;

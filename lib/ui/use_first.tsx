@@ -6,7 +6,7 @@ import { countText } from "./format.ts";
 /**
  * Shortens a list until the user asks for all of it.
  * @param noun what an item is, such as `service`.
- * @returns the items to show, and the button that changes that; no button for a short list.
+ * @returns the items to show, and a button that expands or collapses the list. A short list has no button.
  */
 export function useFirst<T>(
   items: readonly T[],

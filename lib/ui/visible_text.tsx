@@ -8,10 +8,10 @@ import { printableLine } from "../base/printable.ts";
 /** The attributes whose values a user sees or hears. */
 const SHOWN_ATTRIBUTES = ["title", "label", "aria-label"];
 
-/** Matches a word in the blocks of Unicode that are written from right to left, such as Hebrew and Arabic. */
+/** Matches a word in a right-to-left script, such as Hebrew or Arabic. */
 const RIGHT_TO_LEFT = /([\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]+)/u;
 
-/** Matches whole words between backticks. A backtick inside a name stays. */
+/** Matches whole words between backticks. Backticks inside a name are left alone. */
 const QUOTED = /(?<![^\s(])`([^`]+)`(?![^\s.,:;)])/;
 
 /**
@@ -22,7 +22,7 @@ export function escapeAllText(): void {
   const next = options.vnode;
   options.vnode = (vnode) => {
     const props = vnode.props as Record<string, unknown>;
-    // The node of a text has no type, and no props.
+    // Text nodes have no type and no props.
     if (vnode.type !== null) {
       for (const key of ["children", ...SHOWN_ATTRIBUTES]) if (key in props) props[key] = escaped(props[key]);
     }
@@ -41,7 +41,7 @@ export function Sentence({ text }: { text: string }): ComponentChildren {
   );
 }
 
-/** A name that is written from right to left does not change places with its neighbours. */
+/** Isolates right-to-left names, so that they do not swap places with the surrounding words. */
 function isolated(text: string): ComponentChildren {
   return text.split(RIGHT_TO_LEFT).map((part, index) =>
     index % 2 === 0 ? part : <bdi key={index}>{part}</bdi>
