@@ -1,10 +1,10 @@
-/** Creates the Debian package of a release. It replaces Debian's own package `serf`. */
+/** Creates the Debian package for a release. It replaces Debian's own `serf` package. */
 import { createHash } from "node:crypto";
 import { BuildError, run } from "./executable/run.ts";
 import { fillIn, packageVersion, placed, readAgentFunctions, TIME, write } from "./package_files.ts";
 import type { ReleaseFile } from "./release_archive.ts";
 
-/** Debian's name for the processor of each build target. */
+/** Maps each build target to its Debian architecture name. */
 const ARCHITECTURES: Readonly<Record<string, string>> = {
   "x86_64-unknown-linux-gnu": "amd64",
   "aarch64-unknown-linux-gnu": "arm64",
@@ -33,7 +33,7 @@ export function packageName(release: string, target: string): string | undefined
  * Creates the Debian package of a release.
  *
  * @param files the content of the release's archive.
- * @param compression without it, tests pack and install the package much faster.
+ * @param compression tests pass "none", which makes packing and installing much faster.
  * @returns the package. It depends only on the arguments, the sources, `DEBFULLNAME` and `DEBEMAIL`.
  * @throws {BuildError} if `dpkg-deb` fails.
  */
@@ -71,7 +71,7 @@ export async function packDebian(
   }
 }
 
-/** Reads a file of `packaging/debian`, and replaces the keys of `values` in it. */
+/** Reads a template from `packaging/debian`, and fills in its placeholders from `values`. */
 async function fromTemplate(
   root: string,
   path: string,
@@ -99,7 +99,7 @@ async function templateValues(
   };
 }
 
-/** As for Debian's tools, `DEBEMAIL` can have the form `NAME <ADDRESS>`. The default address is a placeholder. */
+/** As with Debian's tools, `DEBEMAIL` can have the form `NAME <ADDRESS>`. The default address is a placeholder. */
 export function maintainerOf({ DEBFULLNAME, DEBEMAIL }: Readonly<Record<string, string>>): string {
   const [, name, address] = /^(.*?) *<(.+)>$/.exec(DEBEMAIL ?? "") ?? [];
   return `${DEBFULLNAME || name || "Local build"} <${address || DEBEMAIL || "nobody@example.org"}>`;

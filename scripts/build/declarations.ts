@@ -1,9 +1,9 @@
-/** Writes the types of the library for the users of the npm package. */
+/** Writes the library's type declarations for the npm package. */
 import { dirname, join } from "node:path";
 import ts from "typescript";
 import { BuildError } from "./executable/run.ts";
 
-/** The files in the project's directory that other programs import, without the ending `.ts`. */
+/** The library's entry points in the project root, without the `.ts` extension. */
 export const LIBRARY = ["mod", "testing"] as const;
 
 const RELATIVE_IMPORT = /(?<=\bfrom ")(\.[^"]+)\.ts(?=")/g;
@@ -11,14 +11,14 @@ const RELATIVE_IMPORT = /(?<=\bfrom ")(\.[^"]+)\.ts(?=")/g;
 const SURPLUS_PROPERTY = /^( +(?:static )?\[Symbol\.\w+\]): .*\n(?=(?: .*\n)*?\1[(:])/gm;
 
 /**
- * Writes the type declarations of the entry files, and of all files from which these take types. Omits exports with the tag
+ * Writes type declarations for the entry points and every file that they import types from. Omits exports tagged
  * `@internal`.
  *
  * @param root the project's directory.
- * @param directory for the declarations. They have the same paths as their sources.
- * @param entries the entries' names in the project's directory, without the ending `.ts`.
- * @returns the written files, without the ending `.d.ts`.
- * @throws {BuildError} when an exported name has no written type.
+ * @param directory the output directory, which mirrors the layout of the sources.
+ * @param entries the entry points relative to `root`, without the `.ts` extension.
+ * @returns the written files, without the `.d.ts` extension.
+ * @throws {BuildError} if an export has no explicit type annotation.
  */
 export async function writeDeclarations(
   root: string,
@@ -32,7 +32,7 @@ export async function writeDeclarations(
       files.add(join(dirname(file), imported.slice(0, -".ts".length)));
     }
     await Deno.mkdir(dirname(`${directory}/${file}`), { recursive: true });
-    // TypeScript finds `x.d.ts` by the name `x.js`.
+    // TypeScript resolves an import of `x.js` to `x.d.ts`.
     await Deno.writeTextFile(`${directory}/${file}.d.ts`, text.replace(RELATIVE_IMPORT, "$1.js"));
   }
   return [...files];

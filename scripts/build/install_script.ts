@@ -1,7 +1,7 @@
 /** Creates the `install.sh` of a release. */
 import { fillIn, readAgentFunctions } from "./package_files.ts";
 
-/** @param url that of the folder with the files of the release; "" if it is unknown. */
+/** @param url the URL of the folder that holds the release files, or "" if it is unknown. */
 export async function installScript(root: string, release: string, url: string): Promise<Uint8Array> {
   const text = fillIn(await Deno.readTextFile(`${root}/packaging/install.sh`), {
     "@VERSION@": release,
@@ -11,7 +11,7 @@ export async function installScript(root: string, release: string, url: string):
   return new TextEncoder().encode(text);
 }
 
-/** Where the workflow for releases publishes the files. Elsewhere, `SERF_RELEASE_URL` can tell it. */
+/** Returns the URL where the release workflow publishes the files. Set `SERF_RELEASE_URL` to publish elsewhere. */
 export function releaseUrl(release: string, env: Readonly<Record<string, string>>): string {
   const { SERF_RELEASE_URL, GITHUB_SERVER_URL, GITHUB_REPOSITORY } = env;
   if (SERF_RELEASE_URL) return SERF_RELEASE_URL;

@@ -13,8 +13,9 @@ import { ROOT } from "../support/root.ts";
 const OUTPUT = `${ROOT}/dist/npm`;
 
 /**
- * Repairs what `npm install --global GIT-URL` does before it runs this script: it replaces the folder of the new package
- * by a link to the temporary clone (https://github.com/npm/cli/issues/3692). npm then unpacks the package in that folder.
+ * Works around a bug in `npm install --global GIT-URL`. Before running this script, npm replaces the new package's
+ * folder with a link to the temporary clone (https://github.com/npm/cli/issues/3692). npm then unpacks the package in
+ * that folder.
  */
 async function restoreGlobalFolder(): Promise<void> {
   const prefix = Deno.env.get("npm_config_global") && Deno.env.get("npm_config_global_prefix");

@@ -1,4 +1,4 @@
-/** What the Debian package and the RPM package share: the places of their files, and the functions of their scripts. */
+/** The install paths and script functions shared by the Debian and RPM packages. */
 import { dirname } from "node:path";
 import { gzipSync } from "node:zlib";
 import type { ReleaseFile } from "./release_archive.ts";
@@ -21,10 +21,10 @@ const PLACES: Readonly<Record<string, string>> = {
 };
 export const DOCUMENTATION = "usr/share/doc/serf";
 export const DATA = "usr/share/serf";
-/** Small systems leave out the documentation. So these files of it are also in {@linkcode DATA}. */
+/** Documentation files that are also installed in {@linkcode DATA}, because minimal systems omit documentation. */
 const NEEDED = /^(?:serf\.service\.d\/|THIRD_PARTY_LICENSES$)/;
 
-/** 1980-01-01, in seconds since the epoch. All files have this time, so that equal contents give equal packages. */
+/** The timestamp of every file, fixed to keep packages reproducible: 1980-01-01, in seconds since the epoch. */
 export const TIME = "315532800";
 
 /**
@@ -35,7 +35,7 @@ export function packageVersion(release: string): string {
   return release.replace("-", "~");
 }
 
-/** Gives the files of the archive their paths in a package. @param ownPlaces override those of Debian. */
+/** Maps the archive's files to their install paths. @param ownPlaces overrides for the Debian paths. */
 export function placed(
   files: readonly ReleaseFile[],
   ownPlaces: Readonly<Record<string, string>> = {},
@@ -48,7 +48,7 @@ export function placed(
   });
 }
 
-/** Replaces the keys of `values` in a template. */
+/** Fills in a template by replacing each key of `values` with its value. */
 export function fillIn(template: string, values: Readonly<Record<string, string>>): string {
   return template.replace(new RegExp(Object.keys(values).join("|"), "g"), (key) => values[key]!);
 }

@@ -122,15 +122,16 @@ async function main(args: readonly string[]): Promise<boolean> {
   if (stale.length > 0) {
     throw new BuildError(`generated files are out of date: ${stale.join(", ")}. Run 'deno task docs'`);
   }
-  // Old archives are removed first, so that none of them remains after a failed run. The files of an earlier npm
-  // package can name an earlier commit.
+  // Remove old archives first, so that none are left after a failed run. Also remove the old npm files, which may refer
+  // to an earlier commit.
   for (const directory of [BINARIES, RELEASES, NPM_FILES]) {
     await rm(directory, { recursive: true, force: true });
   }
   const targets = named.length > 0 ? named : TARGETS;
   const archives = await releaseAll(targets, !args.includes("--no-fallback"));
   const leftOut = targets.filter((target) => !archives.has(archiveNames(RELEASE, target)[0]));
-  // The workflow for releases runs this script once for each target, on different systems. Only the first adds these two.
+  // The release workflow runs this script once per target, on different systems. Add these two files only for the first
+  // target.
   if (!leftOut.includes(TARGETS[0]!) && targets.includes(TARGETS[0]!)) {
     archives.set(...await releaseNpm());
     archives.set("install.sh", await installScript(ROOT, RELEASE, releaseUrl(RELEASE, Deno.env.toObject())));

@@ -7,9 +7,9 @@ import { type Zippable, zipSync } from "fflate";
 import { BuildError, run } from "./executable/run.ts";
 import { executableFor } from "./targets.ts";
 
-/** The files of every archive that are in the project's directory. */
+/** The files from the project root that go into every archive. */
 const FILES = ["LICENSE", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"];
-/** The files of every archive that are in `packaging`. */
+/** The files from `packaging` that go into every archive. */
 const PACKAGING = [
   "serf.1",
   "completions/serf.bash",
@@ -31,7 +31,7 @@ export const NOTICES = "packaging/THIRD_PARTY_LICENSES";
 /** Exists only after fetch_licenses.ts has run. */
 export const FETCHED_LICENSES = `${NOTICES}.fetched`;
 
-/** The words for systems and processors in the names of archives. HashiCorp's archives have the same words. */
+/** The OS and architecture names used in archive names. They match HashiCorp's. */
 const SYSTEMS: readonly (readonly [inTarget: string, word: string])[] = [
   ["linux", "linux"],
   ["apple", "darwin"],
@@ -50,11 +50,10 @@ export function archiveNames(release: string, target: string): [zip: string, ...
   return target.includes("windows") ? [`${name}.zip`] : [`${name}.zip`, `${name}.tar.gz`];
 }
 
-/** The number in the zip format that marks the permissions as those of Unix. */
+/** The zip format's OS code for Unix, which marks the file attributes as Unix permissions. */
 const UNIX = 3;
 /**
- * The modification time of all files, so that equal contents give equal archives. The zip format cannot store an
- * earlier time.
+ * The modification time of all files, fixed to keep archives reproducible. The zip format cannot store an earlier time.
  */
 const TIME = new Date(1980, 0, 1);
 
@@ -116,7 +115,10 @@ async function readTemplateUnit(root: string): Promise<ReleaseFile> {
   return { path: "serf@.service", bytes: new TextEncoder().encode(text), mode: 0o644 };
 }
 
-/** Makes the unit of named clusters from the plain one. lib/access/clusters.ts has the same directories. */
+/**
+ * Derives the systemd template unit for named clusters from the plain unit. The paths must match
+ * lib/access/clusters.ts.
+ */
 export function templateUnit(plain: string): string {
   const description = [
     "Description=Serf agent of the cluster %i",
@@ -131,9 +133,9 @@ export function templateUnit(plain: string): string {
 }
 
 /**
- * Packs the files into an archive. Equal files give equal archives.
- * @param name the name of the archive. A zip has the files at its top, as HashiCorp's has. A `tar.gz` has them in a
- *   folder of this name, without the ending.
+ * Packs the files into a reproducible archive.
+ * @param name the archive's name. A zip has the files at the top level, like HashiCorp's. A `tar.gz` has them in a
+ *   folder named after the archive, minus the extension.
  */
 export function packRelease(files: readonly ReleaseFile[], name: string): Uint8Array {
   if (name.endsWith(".zip")) return packZip(files);
@@ -142,7 +144,7 @@ export function packRelease(files: readonly ReleaseFile[], name: string): Uint8A
 
 /**
  * Like the `tar.gz` of {@linkcode packRelease}, but smaller.
- * @throws {BuildError} without the program xz.
+ * @throws {BuildError} if xz is missing or fails.
  */
 export async function packXz(files: readonly ReleaseFile[], name: string): Promise<Uint8Array> {
   const directory = await Deno.makeTempDir();
@@ -167,7 +169,7 @@ function inFolder(files: readonly ReleaseFile[], archive: string): ReleaseFile[]
 /** The size of a block in the tar format, in bytes. */
 const BLOCK = 512;
 
-/** Packs files in the format `ustar`. Their paths have at most 100 ASCII characters. */
+/** Packs files in the `ustar` format. Paths are limited to 100 ASCII characters. */
 function packTar(files: readonly ReleaseFile[]): Uint8Array {
   const blocks = files.reduce((sum, { bytes }) => sum + 1 + Math.ceil(bytes.length / BLOCK), 0);
   // Two empty blocks end the archive.
@@ -187,7 +189,7 @@ function tarHeader({ path, bytes, mode }: ReleaseFile): Uint8Array {
     octal(TIME.getTime() / 1000, 11);
   const text = (checksum: string) =>
     `${path.padEnd(100, "\0")}${numbers}${checksum}0${"\0".repeat(100)}ustar\x0000`;
-  // The checksum is the sum of all bytes, with spaces in its own place.
+  // The checksum is the sum of all header bytes, with the checksum field itself filled with spaces.
   const sum = new TextEncoder().encode(text(" ".repeat(8))).reduce((total, byte) => total + byte, 0);
   return new TextEncoder().encode(text(`${octal(sum, 6)} `));
 }

@@ -14,12 +14,12 @@ import type { ReleaseFile } from "./release_archive.ts";
 
 const LICENSES = "usr/share/licenses/serf";
 
-/** Where these systems differ from Debian. */
+/** The install paths that differ between RPM-based systems and Debian. */
 const PLACES: Readonly<Record<string, string>> = {
   "completions/_serf": "usr/share/zsh/site-functions/_serf",
   "LICENSE": `${LICENSES}/LICENSE`,
   "THIRD_PARTY_LICENSES": `${LICENSES}/THIRD_PARTY_LICENSES`,
-  // Debian's package cannot have it, because its tools enable a new unit by the presets.
+  // The Debian package cannot ship this file, because Debian's tools use presets to enable a new unit.
   "serf.preset": "usr/lib/systemd/system-preset/80-serf.preset",
 };
 
@@ -34,7 +34,7 @@ function processorOf(target: string): string {
 
 /**
  * @param files the content of the release's archive.
- * @param compression without it, tests pack and install the package much faster.
+ * @param compression tests pass "none", which makes packing and installing much faster.
  * @returns the package. It depends only on the arguments and the sources.
  * @throws {BuildError} if `rpmbuild` fails.
  */

@@ -37,7 +37,7 @@ export async function installedGlibc(target: string): Promise<Glibc> {
       throw new BuildError(`${library} is not from a Debian package. Build on Debian 12`, { cause });
     });
   const [owner] = (await query("--search", library)).split(": ");
-  // A cross package has another source package, and lists glibc under Built-Using.
+  // A cross-compilation package has a different source package, and lists glibc under Built-Using.
   const format = "--showformat=${source:Package} (= ${source:Version}), ${Built-Using}";
   const sourceVersion = /\bglibc \(= (.*?)\)/.exec(await query("--show", format, owner!))?.[1];
   if (sourceVersion === undefined) throw new BuildError(`${owner} is not glibc. Build on Debian 12`);
@@ -46,7 +46,7 @@ export async function installedGlibc(target: string): Promise<Glibc> {
 
 /**
  * Builds `dist/static/TARGET/serf`, and packs it.
- * @throws {BuildError} if the build fails, or if this machine has another glibc than Debian 12.
+ * @throws {BuildError} if the build fails, or if this machine's glibc version differs from Debian 12's.
  */
 export async function releaseStatic(
   root: string,

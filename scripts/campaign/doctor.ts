@@ -7,9 +7,10 @@
  * deno run -A scripts/campaign/doctor.ts --seeds 100 --only crashed,small-mtu --count 1
  * deno run -A scripts/campaign/doctor.ts --seed 14
  * ```
- * The first command prints the missed faults and the false findings, each with a seed, and the tables of
- * evidence.md. `--from` is the first seed: a number or a commit's hash. The second has only some faults, one at a time. The third repeats one
- * cluster and prints its findings. It needs the same `--only` and `--count` as the first run.
+ * The first command prints the missed faults and the false findings, each with a seed, and the tables of evidence.md.
+ * `--from` is the first seed: a number or a commit's hash. The second command injects only the listed faults, one at a
+ * time. The third replays one cluster and prints its findings. It needs the same `--only` and `--count` as the first
+ * run.
  *
  * The exit code is 1 when a finding was false.
  */

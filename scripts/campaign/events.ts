@@ -1,5 +1,5 @@
 /**
- * Holds simulated clusters to the promise about user events.
+ * Checks the delivery guarantee for user events in simulated clusters.
  *
  * ```
  * deno run -A scripts/campaign/events.ts --seeds 10000      random runs; exit code 1 after a breach

@@ -7,9 +7,9 @@
  * deno run -A scripts/campaign/history.ts --seeds 20 --only healed-partition,paused --count 2
  * deno run -A scripts/campaign/history.ts --seed 14
  * ```
- * The first command prints each mistake with its seed, and the table of evidence.md. The second one draws from some
- * incidents only. The third one repeats a cluster and prints its history. It needs the same `--only` and `--count` as the
- * run that it repeats.
+ * The first command prints each mistake with its seed, and the table of evidence.md. The second one uses only the
+ * listed incidents. The third one replays a cluster and prints its history. It needs the same `--only` and `--count` as
+ * the run that it replays.
  *
  * The exit code is 1 if a sentence was false.
  */

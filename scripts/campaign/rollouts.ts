@@ -1,21 +1,21 @@
 /**
- * Tests rollouts in simulated fleets of whole agents, one fleet for each seed. A simulated application knows the
- * truth, and tests/lab/rollouts/judge holds DNS and the output of the commands against it.
+ * Tests rollouts in simulated fleets of complete agents, one fleet per seed. A simulated application provides the
+ * ground truth, and tests/lab/rollouts/judge checks DNS and command output against it.
  *
  * ```
  * deno run -A scripts/campaign/rollouts.ts --seeds 2000 --from 1
  * deno run -A scripts/campaign/rollouts.ts --seed 14
  * ```
- * The first command prints each breach, how often each rule has judged, and the seeds by the kind of their breach.
- * Ctrl-C ends it early, with the same summary. `--from` is the first seed: a number or a commit's hash. `--save DIR`
+ * The first command prints each breach, how often each rule was checked, and the seeds grouped by kind of breach.
+ * Ctrl-C stops it early, with the same summary. `--from` is the first seed: a number or a commit's hash. `--save DIR`
  * writes the timeline of each seed with a breach.
  *
  * The second command prints the timeline of one seed. In it, `$3` is the third command, and `*` marks a random action.
  * `--logs` adds the logs of the agents.
  *
- * With `--files`, the rollouts have files, and the faults and the rules are about those. With `--releases`, each seed
- * is a long history of releases and rollbacks with few disturbances. With `--upgrade`, such a history begins on the
- * code of version 1.5.0, which needs the history of the repository.
+ * With `--files`, the rollouts include files, and the faults and rules focus on them. With `--releases`, each seed is a
+ * long history of releases and rollbacks with few disturbances. With `--upgrade`, that history starts on version 1.5.0,
+ * whose code must be in the repository's git history.
  *
  * The exit code is 1 after a breach.
  */

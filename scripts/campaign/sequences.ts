@@ -1,6 +1,6 @@
 /**
- * Plays sequences of rollouts and rollbacks on simulated agents, before a judge that knows none of the product's rules.
- * tests/lab/rollouts/sequences has the notation, the operations and the invariants.
+ * Runs sequences of rollouts and rollbacks on simulated agents, and checks them with an oracle that knows none of the
+ * product's rules. tests/lab/rollouts/sequences defines the notation, the operations and the invariants.
  *
  * ```
  * deno run -A scripts/campaign/sequences.ts --hosts 'a b' 'v1 R; v2 R fail=b; rb'
@@ -10,7 +10,7 @@
  * The first command prints the output of each step, and what runs after it. The second plays all sequences of three
  * operations, and the third random ones of up to eight. Both print the shortest `--examples` of each kind of violation.
  *
- * `--save FILE` adds each verdict to the file, and plays no sequence that the file has. So a run can be continued.
+ * `--save FILE` appends each verdict to the file and skips sequences that are already in it, so a run can be resumed.
  * `--summary` only reads that file. `--family` chooses `plain`, `retained`, `files`, `retained-files` or `groups`. With
  * `--shard 1/2` and `--shard 2/2`, two processes share the work of `--all`.
  *
@@ -59,7 +59,7 @@ async function show(sequence: string): Promise<boolean> {
   return violations.length === 0;
 }
 
-/** The verdicts in the file, by their sequences. */
+/** Reads the saved verdicts, keyed by sequence. */
 function readSaved(path: string): Map<string, Verdict> {
   Deno.writeTextFileSync(path, "", { append: true });
   return new Map(Deno.readTextFileSync(path).split("\n").filter(Boolean).map((line) => JSON.parse(line)));

@@ -1,15 +1,15 @@
 /**
- * Holds the reports of simulated members against what really happened to them (tests/lab/stories/record.ts).
+ * Checks what simulated members report against what really happened to them (tests/lab/stories/record.ts).
  *
  * ```
  * deno run -A scripts/campaign/truth.ts --clusters 200 --from 515f1a0 --workers 2
  * deno run -A scripts/campaign/truth.ts --seed 55,111 --size 100
  * deno run -A scripts/campaign/truth.ts --seed 14 --show call-left,entry-missing
  * ```
- * The first command simulates 200 clusters, and prints the totals of each kind of wrong report (tests/lab/stories/harms.ts).
- * `--from` is the first seed: a number or a commit's hash. `--seed` names the seeds instead. `--size` sets the number
- * of members, and `--only leave,cut` tells some of the stories only. `--show` prints the first report of each incident
- * of these kinds, and what led to it.
+ * The first command simulates 200 clusters, and prints the totals of each kind of wrong report
+ * (tests/lab/stories/harms.ts). `--from` is the first seed: a number or a commit's hash. `--seed` names the seeds
+ * instead. `--size` sets the number of members, and `--only leave,cut` runs only the listed scenarios ("stories").
+ * `--show` prints the first report of each incident of these kinds, and what led to it.
  *
  * The exit code is 1 when a report was wrong.
  */

@@ -58,8 +58,8 @@ const RPC_SESSION = "lib/rpc/rpc_session.ts";
 const FOLDERS = ["lib", "scripts/support", "scripts/build", "tests/lab", "scripts", "tests"];
 
 /**
- * The layers whose folders have an order, with these folders and their other files. Each may import those before it, but
- * none after it, not even types. The files are listed too, so that one that all folders share cannot hide a circle.
+ * The import order of the folders and top-level files within certain layers. Each may import earlier entries but not
+ * later ones, even for types. Files are listed too, so that a file shared by all folders cannot hide a cycle.
  */
 // deno-fmt-ignore
 const ORDER_IN_LAYER: Readonly<Record<string, readonly string[]>> = {
@@ -73,7 +73,9 @@ const ORDER_IN_LAYER: Readonly<Record<string, readonly string[]>> = {
 /** The only file of `lib/platform` that the layers above the core may import. */
 const PLATFORM_TYPES = "lib/platform/platform.ts";
 
-/** The only file of the layers above the core that may import the real platforms: programs do not choose one. */
+/**
+ * The only file above the core that may import the real platforms, because applications do not choose one themselves.
+ */
 const LIBRARY_PLATFORM = "lib/library/host_platform.ts";
 
 /** The only file in `lib/cli/commands` that may import `lib/sim`. */
@@ -102,8 +104,8 @@ const BANNED_EVERYWHERE: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * For each npm package, the files that may import it. They import it as deno.json names it, such as `npm:re2js@2.10.0`, so
- * that the program also runs without deno.json: `deno install --global` ignores that file.
+ * For each npm package, the files that may import it. They use the full specifier from deno.json, such as
+ * `npm:re2js@2.10.0`, so that the program also runs without deno.json: `deno install --global` ignores that file.
  */
 const PACKAGES: Readonly<Record<string, RegExp>> = {
   "@noble/ciphers": /^lib\/wire\/aes192\.ts$/,
@@ -114,7 +116,7 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
 const { imports: VERSIONS } = JSON.parse(await Deno.readTextFile(`${ROOT}/deno.json`)) as {
   imports: Readonly<Record<string, string>>;
 };
-/** Only the build reads the dashboard, so it names its package as deno.json maps it. */
+/** Only the build reads the dashboard's sources, so they can use the bare specifiers from deno.json. */
 const BUNDLED_IN_DASHBOARD = /^preact(\/hooks)?$/;
 const NODE_IN_CORE = /^node:(crypto|zlib|buffer)$/;
 
@@ -158,8 +160,8 @@ function checkImport(file: string, specifier: string): string | undefined {
 }
 
 /**
- * Finds circular imports, including imports of types. To understand one file of a circle, a reader has to read all
- * files of the circle.
+ * Finds circular imports, including type imports. A reader cannot understand one file in a cycle without reading them
+ * all.
  */
 function findCircularImports(imports: ReadonlyMap<string, readonly string[]>): string[] {
   const violations: string[] = [];
@@ -220,7 +222,7 @@ function checkFile(file: string, source: string): string[] {
   const lines = source.split("\n");
   const texts = withoutComments(source).split("\n");
   const layer = layerOf(file);
-  // The dashboard runs in a browser, so it costs the program's start nothing.
+  // The dashboard runs in a browser, so it does not affect the program's startup time.
   const banned = layer === undefined || layer === "ui"
     ? []
     : SYNCHRONOUS.includes(layer)
@@ -246,7 +248,7 @@ function checkFile(file: string, source: string): string[] {
   return violations;
 }
 
-/** Removes comments and the contents of strings, but no line breaks. */
+/** Removes comments and the contents of strings, but preserves line breaks. */
 function withoutComments(source: string): string {
   const part = /"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|\/\*[^]*?\*\/|\/\/.*/g;
   return source.replace(part, (text) => text.startsWith("/") ? text.replace(/./g, "") : '""');

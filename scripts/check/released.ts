@@ -1,6 +1,6 @@
 /**
- * Builds the released versions from the history, unless they are already there. The tests in tests/released compare
- * them with the new one.
+ * Builds any missing released versions from the git history. The tests in tests/released compare them with the current
+ * version.
  */
 import { existsSync } from "node:fs";
 import { ROOT } from "../support/root.ts";
@@ -42,7 +42,7 @@ async function run(command: string, args: readonly string[], cwd: string): Promi
   if (!success) throw new Error(`${command} ${args.join(" ")} failed in ${cwd}`);
 }
 
-/** The directory gets its name last, so that an interrupted build leaves no incomplete release. */
+/** Builds in a temporary directory and renames it last, so that an interrupted build leaves no incomplete release. */
 async function build(commit: string): Promise<void> {
   for (const path of [DIRECTORY, `${ROOT}/.cache`]) await Deno.mkdir(path, { recursive: true });
   const source = await Deno.makeTempDir({ dir: DIRECTORY });

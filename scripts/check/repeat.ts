@@ -6,7 +6,7 @@
 import { dirname } from "node:path";
 import { isScript, isStatic, OURS, STATIC } from "../../tests/lab/binaries.ts";
 
-/** The variables that decide what a test does, and those that only the tests of a folder need. */
+/** The environment variables that affect what a test does, followed by those that only certain test folders need. */
 const SEEDS = ["TEST_SEED", "FUZZ_CASES"];
 const BY_FOLDER: Readonly<Record<string, readonly string[]>> = {
   "tests/systems": ["DEBIAN_ROOT", "KUBERNETES_BIN", "SERF_RELEASED"],
@@ -15,9 +15,12 @@ const BY_FOLDER: Readonly<Record<string, readonly string[]>> = {
 
 const STATIC_FLAGS = "--static --output dist/static";
 
-/** With `--parallel`, the line of a test begins with its file. The line of a step is indented, or has a further part. */
+/**
+ * Matches a failed test in `--parallel` output, where lines start with the file name. Lines for steps do not match,
+ * because they are indented or have an extra part.
+ */
 const FAILED_IN_PARALLEL = /^\.\/(\S+) => ((?:(?! \.\.\. ).)+) \.\.\. FAILED/gm;
-/** An entry of the list of failures. Its file has registered the test, but need not be the test's file. */
+/** Matches an entry in the failure list. It names the file that registered the test, which may not be the test file. */
 const FAILURE = /^((?:(?! \.\.\. ).)+)(?: \.\.\. .*)? => \S+:\d+:\d+$/gm;
 
 function quoted(word: string): string {
@@ -30,7 +33,7 @@ function variables(file: string): string {
     .join("");
 }
 
-/** @param output of `deno test --parallel`. */
+/** @param output the output of `deno test --parallel`. */
 export function repeatParallel(output: string): string[] {
   return Array.from(output.matchAll(FAILED_IN_PARALLEL), ([, file, name]) => {
     return `${variables(file!)}deno test -A --no-check --filter ${quoted(name!)} ${file}`;
@@ -42,7 +45,10 @@ function buildFlags(): string {
   return OURS !== undefined && isStatic(OURS) ? STATIC_FLAGS : "--output dist";
 }
 
-/** The commands build the executable first, because CI removes its own. @param output of a run of `file` alone. */
+/**
+ * Returns commands that rerun a file's failed tests. They build the executable first, because CI deletes its build.
+ * @param output the output from running `file` on its own.
+ */
 export function repeatFile(file: string, jobs: number, output: string): string[] {
   const build = buildFlags();
   const binary = `SERF_BINARY=$PWD/${build.split(" ").at(-1)}/serf`;

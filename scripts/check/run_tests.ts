@@ -1,16 +1,16 @@
 /**
- * Runs test files that start real agents. These tests mostly wait, so the files run side by side. Each has its own
- * process and its own network namespace, in which every address and port is free. Without the right to create
- * namespaces, the files run one after the other.
+ * Runs test files that start real agents. These tests mostly wait, so the files run in parallel. Each has its own
+ * process and its own network namespace, in which every address and port is free. Without permission to create
+ * namespaces, the files run one at a time.
  *
  *     deno run -A scripts/check/run_tests.ts [--full] [--jobs N] [--host-network] [--filter TEXT] FOLDER|FILE...
  *
- * `--full` adds the files `*_long_test.ts` of the folders. `--jobs` is the number of files at a time. With `--jobs 1`,
- * the default, the tests use this machine's network. With `--host-network` they do so for any number of jobs: this is for
- * tests that download packages, and give their hosts networks of their own. Files start in the order of the arguments, so
- * name a long one before its folder. No file runs twice, also not after a failure. At the end, the script prints the
- * output of the failed files, and a command to repeat each failed test. With `--filter`, it runs a test only if the
- * test's name contains the text.
+ * `--full` adds the folders' `*_long_test.ts` files. `--jobs` is the number of files to run at once. With `--jobs 1`,
+ * the default, the tests use this machine's network. With `--host-network` they do so for any number of jobs: this is
+ * for tests that download packages, and give their hosts networks of their own. Files start in the order of the
+ * arguments, so name a long one before its folder. No file runs twice, even after a failure. At the end, the script
+ * prints the output of the failed files, and a command to repeat each failed test. With `--filter`, it runs a test only
+ * if the test's name contains the text.
  */
 import { parseArgs } from "node:util";
 import { sleep } from "../../tests/lab/waiting.ts";
@@ -19,11 +19,11 @@ import { repeatFile } from "./repeat.ts";
 /** Starts the loopback interface, with a private address for agents that choose their own. Then runs the arguments. */
 const SET_UP =
   '(PATH=$PATH:/usr/sbin:/sbin; ip link set lo up && ip address add 10.0.0.1/32 dev lo) && exec "$@"';
-/** The beginning of a command line that runs in a new network namespace. */
+/** The command prefix for running in a new network namespace. */
 const ISOLATED = ["unshare", "--net", "sh", "-c", SET_UP, "sh"];
-/** Ends a file that hangs, so that the report about the others is not lost. The longest file takes ten minutes. */
+/** The timeout per file, so that a hanging file cannot block the report on the others. The slowest takes ten minutes. */
 const FILE_MS_MAX = 20 * 60_000;
-/** The time between the starts of the first files. If all started their agents at once, these would pause for seconds. */
+/** Staggers the first files. If they all started their agents at once, the agents would stall for seconds. */
 const START_GAP_MS = 4_000;
 
 interface FileResult {
@@ -33,7 +33,7 @@ interface FileResult {
   readonly output: string;
 }
 
-/** @returns the test files of a folder in the order of the alphabet, or the file `path` itself. */
+/** @returns a folder's test files in alphabetical order, or just `path` if it is a file. */
 function testFiles(path: string, isFull: boolean): string[] {
   if (Deno.statSync(path).isFile) return [path];
   return Array.from(Deno.readDirSync(path), ({ name }) => `${path}/${name}`)
@@ -63,7 +63,7 @@ async function runFile(
     ...filter === undefined ? [] : [`--filter=${filter}`],
     file,
   ];
-  // A pipe would stay open as long as any agent that a failed test has left behind.
+  // Log to a file, because any agent left behind by a failed test would keep a pipe open.
   const log = await Deno.makeTempFile({ prefix: "serf-test-output-" });
   const args = ["-c", 'exec "$@" >"$0" 2>&1', log, ...prefix, ...test];
   const child = new Deno.Command("sh", { args, stdin: "null" }).spawn();

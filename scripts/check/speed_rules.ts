@@ -1,4 +1,4 @@
-/** Finds the code in a test whose result can depend on the speed of the machine. The quick tier has none. */
+/** Finds test code whose result can depend on the machine's speed. The quick tier must not contain any. */
 import ts from "typescript";
 import { PATIENCE_MS } from "../../tests/lab/waiting.ts";
 
@@ -14,10 +14,10 @@ const ADVICE: Readonly<Record<Rule, string>> = {
 const SLEEPS = /^(?:sleep|pause|delay|AbortSignal\.timeout|.*\.waitForTimeout)$/;
 const TIMERS = /^(?:globalThis\.)?set(?:Timeout|Interval)$/;
 const CLOCKS = /^(?:performance|Date)\.now$/;
-/** The names with which a loop counts its attempts. */
+/** Matches the variable names that retry loops use to count attempts. */
 const ATTEMPTS = /\b\w*(?:attempt|retry|retries)\w*\b|\btries\b/i;
 
-/** @returns the value of a number, or of a constant of the same file that is a number. */
+/** @returns the value of a numeric literal, or of a numeric constant defined in the same file. */
 function numberOf(node: ts.Expression | undefined): number | undefined {
   if (node === undefined) return undefined;
   if (ts.isNumericLiteral(node)) return Number(node.text);
@@ -27,7 +27,7 @@ function numberOf(node: ts.Expression | undefined): number | undefined {
   return numberOf(constants.find(({ name }) => name.getText() === node.text)?.initializer);
 }
 
-/** @returns the argument that limits a wait of `eventually` or of a `RunningChild`. */
+/** @returns the timeout argument of a call to `eventually` or to a `RunningChild` method. */
 function deadlineOf(callee: string, [first, second]: readonly ts.Expression[]): ts.Expression | undefined {
   if (callee.endsWith(".ended")) return first;
   const waitsForText = callee.endsWith(".until") && /^["'`]/.test(first?.getText() ?? "");
@@ -41,7 +41,7 @@ function isHarmless(delay: ts.Expression): boolean {
 
 function ruleOfCall({ expression, arguments: args }: ts.CallExpression): Rule | undefined {
   const callee = expression.getText();
-  // The `sleep` of lib has a second argument, because it takes a clock.
+  // Calls to lib's `sleep` do not match, because it takes a clock as an additional argument.
   if (SLEEPS.test(callee) && args.length === 1) return "sleep";
   if (TIMERS.test(callee) && args.length > 1 && !isHarmless(args[1]!)) return "sleep";
   if (callee.endsWith(".run") && /(?:^.|&& )sleep \d/.test(args[0]?.getText() ?? "")) return "sleep";
@@ -49,7 +49,7 @@ function ruleOfCall({ expression, arguments: args }: ts.CallExpression): Rule | 
   return (numberOf(deadlineOf(callee, args)) ?? Infinity) < PATIENCE_MS ? "deadline" : undefined;
 }
 
-/** A loop repeats if it waits for something, and either counts attempts or counts without an end. */
+/** True for a retry loop: one that awaits something, and either counts attempts or has a counter but no condition. */
 function repeats(loop: ts.IterationStatement): boolean {
   const body = loop.statement.getText();
   const head = loop.getText().replace(body, "");

@@ -12,7 +12,7 @@ function* filesIn(folder: string): Generator<string> {
   }
 }
 
-/** @returns the sources of the quick tier's tests, and of all that they import from `tests` outside the lab, by their paths. */
+/** @returns the sources of the quick tier's tests and their imports from `tests` (except the lab), keyed by path. */
 export function quickSources(): Map<string, string> {
   const sources = new Map<string, string>();
   const add = (file: string) => {

@@ -1,6 +1,6 @@
 /**
- * Measures this project's agent and HashiCorp's in turns. Prints the medians and their ratios, and marks each missed
- * goal. A missed goal does not change the exit code. Set SERF_BINARY to measure another executable than dist/serf.
+ * Measures our agent and HashiCorp's alternately. Prints the medians and their ratios, and marks each missed goal. A
+ * missed goal does not change the exit code. Set SERF_BINARY to measure an executable other than dist/serf.
  *
  *     deno task bench [--against PATH|NAME] [--run-with-deno] [--quick] [--only GROUP,...] [--markdown]
  */
@@ -23,7 +23,7 @@ import { renderLine, renderMarkdown, renderText, type Row } from "./bench/table.
 import { TRAFFIC_GROUP } from "./bench/traffic_cases.ts";
 import { ROOT } from "../support/root.ts";
 
-/** All groups of measurements. Those that start whole clusters are the last ones, because they take the longest time. */
+/** All measurement groups. Those that start whole clusters come last, because they take the longest. */
 const GROUPS: readonly Group[] = [
   pingGroup(false),
   pingGroup(true),
@@ -42,16 +42,13 @@ const GROUPS: readonly Group[] = [
   TRAFFIC_GROUP,
   CROWD_GROUP,
 ];
-/** The groups that run only if `--only` has their whole name. Their peer is another version of this program. */
+/** The groups that run only if `--only` gives their exact name. They compare against another version of this program. */
 const VERSION_GROUPS: readonly Group[] = [WARM_FLOOD_GROUP, ROLLOUT_MEMORY_GROUP, IN_USE_GROUP];
 /** The groups that give each agent a network namespace. */
 const LAB_GROUPS: readonly Group[] = [REPAIR_GROUP, TRAFFIC_GROUP];
-/**
- * When a benchmark with `--quick` has run for this time, it starts no further group of measurements. This limits the
- * duration of the benchmark to about 90 s.
- */
+/** With `--quick`, no new group starts after this long. This keeps the benchmark to about 90 s. */
 const QUICK_OPENS_MS = 40_000;
-/** When a benchmark with `--quick` has run for this time, it starts no further measurement. */
+/** With `--quick`, no new measurement starts after this long. */
 const QUICK_MEASURES_MS = 65_000;
 
 function chosenGroups({ only, runsWithDeno }: BenchOptions): Group[] {

@@ -12,7 +12,7 @@ import { timeToSpread } from "./discovery/simulated.ts";
 import { ROOT } from "../support/root.ts";
 import { count, markdownTable, median } from "./tables.ts";
 
-/** Consul needs so long for each failure of a member that more trials would not fit into five minutes. */
+/** Consul takes so long to handle each member failure that more trials would not fit into five minutes. */
 const CONSUL_TRIALS_MAX = 7;
 
 const options = parseOptions(Deno.args, ["--consul PATH", "--trials N"]);
@@ -37,7 +37,7 @@ function timesText(timesMs: readonly number[]): string {
 }
 
 async function measure(clusters: readonly DnsCluster[]): Promise<void> {
-  // Each program has both cores to itself. In the other cases, the agents mostly wait.
+  // Measure one program at a time, so that each gets both cores. In the other cases, the agents are mostly idle.
   const rates = [];
   for (const cluster of clusters) rates.push(count(await queriesPerSecond(cluster)));
   addRow("queries a second", ...rates);
@@ -49,7 +49,7 @@ async function measure(clusters: readonly DnsCluster[]): Promise<void> {
     ] as const
   ) {
     const times = clusters.map((cluster, index) => {
-      // Each service fails once, because a check that flaps delays its return.
+      // Fail each service only once, because a flapping check would delay its recovery.
       const most = fault === "refused" ? CLUSTER_SIZE - 1 : index === 0 ? trials : CONSUL_TRIALS_MAX;
       return timeToOmit(cluster, fault, Math.min(trials, most));
     });

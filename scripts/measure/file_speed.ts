@@ -1,6 +1,7 @@
 /**
- * Measures the transfer of files for docs/performance.md. The part `hosts` runs dist/serf in network namespaces beside scp,
- * and needs root. `--against PATH` compares it with another executable. The part `simulated` runs lib/transfer on up to 1 000 simulated hosts.
+ * Measures file transfers for docs/performance.md. The `hosts` part compares dist/serf with scp in network namespaces,
+ * and needs root. `--against PATH` adds another executable to the comparison. The `simulated` part runs lib/transfer on
+ * up to 1 000 simulated hosts.
  */
 import { resolve } from "node:path";
 import { existing } from "../../tests/lab/binaries.ts";
@@ -11,7 +12,7 @@ import { measuredSerf } from "./measured_serf.ts";
 import { ROOT } from "../support/root.ts";
 import { count, markdownTable, reported } from "./tables.ts";
 
-/** The pieces of 100 MB. */
+/** The number of pieces in a 100 MB file. */
 const PIECES = 191;
 
 async function simulate(): Promise<string> {
@@ -24,7 +25,7 @@ async function simulate(): Promise<string> {
   return markdownTable(["hosts", "rounds for one piece", "rounds for 100 MB", "the sender's upload"], rows);
 }
 
-/** Runs this script again with a network and a /run of its own. All its processes end with it. */
+/** Reruns this script with its own network and /run. All of its child processes are killed when it exits. */
 async function runIsolated(): Promise<number> {
   const setUp = 'ip link set lo up && mount -t tmpfs -o mode=755 tmpfs /run && exec "$@"';
   const script = [Deno.execPath(), "run", "-A", import.meta.filename!, "--isolated", ...Deno.args];

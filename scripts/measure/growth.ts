@@ -22,7 +22,7 @@ async function measureSize(sides: readonly Side[], members: number): Promise<Mea
   const subjects: GrowthSubject[] = [];
   try {
     for (const side of sides) subjects.push(await GrowthSubject.start(side, members));
-    // Wait until all agents have sent their broadcasts. Then measure one agent after the other.
+    // Wait until all agents have sent their broadcasts. Then measure one agent at a time.
     await Promise.all(subjects.map((subject) => subject.settle()));
     const measured: Measured[] = [];
     for (const subject of subjects) measured.push(await subject.measure());

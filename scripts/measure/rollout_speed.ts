@@ -1,13 +1,13 @@
 /**
- * Measures rollouts of dist/serf beside the released version and Ansible, for docs/performance.md. The part `costs` measures what
- * a user without rollouts pays for them. It needs root.
+ * Compares rollouts of dist/serf with the released version and Ansible, for docs/performance.md. The `costs` part
+ * measures the overhead for users who don't use rollouts. This script needs root.
  *
  * ```
  * deno run -A scripts/measure/rollout_speed.ts [--only PART,...] [--rounds N] [--against PATH]
  * ```
- * The parts are `released`, `quick`, `ansible` and `costs`. `quick` has the rollouts of `ansible` without Ansible: no
- * host waits for a second run of its check, so they show the time of the program itself. `--against` names another
- * executable. The default is that of the latest release.
+ * The parts are `released`, `quick`, `ansible` and `costs`. `quick` runs the same rollouts as `ansible`, but without
+ * Ansible. No host waits for a second run of its health check, so the times reflect the program itself. `--against`
+ * names the executable to compare with, which defaults to the latest release.
  */
 import { resolve } from "node:path";
 import { measuredSerf } from "./measured_serf.ts";
@@ -33,7 +33,7 @@ const PARTS = {
 };
 const PART_NAMES = Object.keys(PARTS) as (keyof typeof PARTS)[];
 
-/** Runs this script again with a network and a /run of its own. All its processes end with it. */
+/** Reruns this script with its own network and /run. All of its child processes are killed when it exits. */
 async function runIsolated(): Promise<number> {
   const setUp = 'ip link set lo up && mount -t tmpfs -o mode=755 tmpfs /run && exec "$@"';
   const namespaces = ["--net", "--pid", "--mount-proc", "--kill-child"];

@@ -46,8 +46,8 @@ export class Coverage {
   }
 
   /**
-   * Sorts the tests by how likely they are to kill a mutant of one source file for their cost. Thousands of tests pass
-   * through the engine's common paths, but a test that reaches a file's rare paths is probably about that file.
+   * Ranks the tests by how likely they are to kill a source file's mutants, relative to their cost. Thousands of tests
+   * pass through the engine's common paths, but a test that reaches a file's rare paths is probably about that file.
    * @param mutants the source file's mutants.
    * @param files the test files that import the source file, nearest first. This order decides if no test calls the
    *   file's code, for example because it has only constants.

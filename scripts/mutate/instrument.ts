@@ -27,7 +27,7 @@ export interface Instrumented {
 type Logger = ConstructorParameters<typeof Instrumenter>[0];
 const SILENT = new Proxy({}, { get: () => () => false }) as Logger;
 
-/** Skips the text of log lines, and debug lines altogether. Removing any other log line is a mutant. */
+/** Skips the text of log lines, and debug lines altogether. Removing any other log line still counts as a mutation. */
 function logTextReason(path: babel.NodePath): string | undefined {
   const isLogging = (call: babel.NodePath, level: string) =>
     call.isCallExpression() && new RegExp(`^[\\w.#]+\\.log\\(LogLevel\\.${level}`).test(call.toString());

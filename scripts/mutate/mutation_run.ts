@@ -13,7 +13,7 @@ export interface MutationOptions {
   readonly root: string;
   readonly targets: Targets;
   readonly testFiles: readonly string[];
-  /** A mutant survives if tests that take this much CPU time don't kill it. */
+  /** The CPU time budget for testing one mutant. The mutant survives if no test kills it within this budget. */
   readonly cpuMsPerMutant: number;
   readonly jobs: number;
 }

@@ -74,7 +74,7 @@ export class TestProcess {
     const args = ["run", "--allow-all", ...config, `${import.meta.dirname}/test_server.ts`];
     const env = { ...process.env, TMPDIR: directory };
     const child = spawn(Deno.execPath(), args, { cwd: directory, env, stdio: ["pipe", "pipe", "ignore"] });
-    // `exit` reports that the process is gone.
+    // Ignore write errors, because the `exit` event already reports that the process is gone.
     child.stdin.on("error", () => {});
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
     return { child, lines, exit: once(child, "exit"), loaded: new Set() };

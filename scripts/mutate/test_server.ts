@@ -83,7 +83,10 @@ function cpuMs(): number {
   return (user + system) / 1000;
 }
 
-/** Blocks, and leaves no read pending. A test that waits for something that never happens then ends the process. */
+/**
+ * Reads synchronously, so that no read is left pending. The process then exits if a test waits for something that can
+ * never happen.
+ */
 function readRequest(): LoadRequest | RunRequest | undefined {
   const buffer = new Uint8Array(4096);
   const decoder = new TextDecoder();

@@ -22,7 +22,7 @@ export interface Trial {
 
 /** A new process has to load each test file again, so it runs the tests of only this many files. */
 const FRESH_FILES_MAX = 20;
-/** A test hangs if it takes this many times as long as without the mutant, plus the allowance. */
+/** A test counts as hung once it takes this many times as long as it did without the mutant, plus the allowance. */
 const SLOWDOWN_MAX = 10;
 const ALLOWANCE_MS = 20_000;
 
@@ -31,7 +31,7 @@ export function isSurvivor({ outcome }: Verdict): boolean {
 }
 
 /**
- * Tests a mutant in a process that other mutants share. A new process decides instead if the mutant takes effect while
+ * Tests a mutant in a process shared with other mutants. Retests it in a fresh process if the mutant takes effect while
  * modules load, or if an earlier mutant may have caused the failure.
  */
 export async function judge(trial: Trial, shared: TestProcess, settings: ProcessSettings): Promise<Verdict> {

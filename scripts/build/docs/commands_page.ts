@@ -4,7 +4,7 @@ import type { FlagSpec } from "../../../lib/cli/flags.ts";
 import { type CommandDoc, GENERATED } from "./command_docs.ts";
 import { markdown } from "./markdown.ts";
 
-/** A flag that at least this many commands have, with the same help, is described only once. */
+/** A flag is documented only once if at least this many commands share it with the same help text. */
 const SHARED_BY_MIN = 4;
 
 const INTRODUCTION = `# Commands

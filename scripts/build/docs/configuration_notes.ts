@@ -1,6 +1,6 @@
 /**
- * Notes in docs/configuration.md about groups of options and about single options, in Markdown. The help of the
- * flags is short, and does not contain these notes.
+ * Markdown notes on option groups and individual options, for docs/configuration.md. They are left out of the flags'
+ * help to keep it short.
  */
 import type { AgentOption } from "../../../lib/agent/config/agent_option.ts";
 import { AGENT_OPTIONS, type OptionField } from "../../../lib/agent/config/agent_options.ts";
@@ -91,7 +91,7 @@ export const OPTION_TEXTS: Readonly<Record<string, string>> = {
 const ENCRYPTION_STEPS =
   "For the steps, see [how to encrypt a running cluster](access.md#encrypt-a-running-cluster).";
 
-/** The note for options with a file that must not be in the directory of `-config-dir`. */
+/** The note for options that name a file, which the agent could mistake for a config file in `-config-dir`. */
 const NOT_IN_CONFIG_DIR =
   "If you keep this file in the `-config-dir` directory, don't give it a `.json` or `.serf` extension. " +
   "Otherwise, the agent will read it as a config file.";

@@ -166,7 +166,7 @@ function anchorOf(option: AgentOption): string {
  */
 function defaultFact(option: AgentOption): string[] {
   if (option.default !== undefined) {
-    // The format of Go has parts that are 0, as in "24h0m0s".
+    // Strip the zero components that Go's format includes, as in "24h0m0s".
     const value = option.type === "duration"
       ? formatGoDuration(Number(option.default)).replace(/(?<=[hm])0[ms]/g, "")
       : option.default;

@@ -83,7 +83,7 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
 
 /**
  * @param release the version without the commit.
- * @returns the manual page. It has no date, so that the same commands give the same page.
+ * @returns the manual page. It has no date, so that the output is reproducible.
  */
 export function manPage(commands: readonly CommandDoc[], release: string): string {
   return [

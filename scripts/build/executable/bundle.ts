@@ -1,9 +1,9 @@
 /**
  * Bundles the program into four scripts, and the dashboard into a page.
  *
- * A script has its file in `entries` and all that this file imports, so it lacks the commands of the others: V8 needs
- * time for each byte of a script, and keeps the whole text in memory. They are scripts, not modules, because V8 accepts
- * a code cache (code_cache.ts) only for scripts.
+ * Each script contains only its entry point in `entries` and that file's imports. The other scripts' commands are left
+ * out, because V8 spends time on every byte of a script and keeps the whole source in memory. They are scripts, not
+ * modules, because V8 accepts a code cache (code_cache.ts) only for scripts.
  */
 import { build, type Plugin, stop } from "esbuild";
 import { BRIEF_COMMANDS } from "../../../lib/cli/sets/brief.ts";
@@ -26,7 +26,8 @@ const SETS: Readonly<Record<ScriptName, object>> = {
 
 /**
  * The only module that `brief.js` loads on demand. Code that it shares with other scripts can also load the schemas of
- * JSON replies and the code for a rollout's files. Its commands need none of them, and would start later with them.
+ * JSON replies and the code for a rollout's files. Its commands need neither, and bundling them would slow down
+ * startup.
  */
 const BRIEF_ON_DEMAND = /\/spare_threads-\d+\.js$/;
 
@@ -89,8 +90,8 @@ async function writeParts(directory: string, texts: ReadonlyMap<string, string>)
 }
 
 /**
- * Joins a module and all that it can load into one script. The code of a command is evaluated only when the command is
- * called. The script is minified, but stack traces still have the names of methods.
+ * Bundles a module and everything it can load into one script. A command's code is evaluated only when that command
+ * runs. The script is minified, but stack traces still show method names.
  *
  * @param directory the directory with the files from `deno bundle`.
  * @param onDemand if given, `import()` loads only the files that match it, and fails for all others.

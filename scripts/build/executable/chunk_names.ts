@@ -5,8 +5,9 @@
 const CHUNK = /\b([a-z0-9_]+)-[A-Z0-9]{8}\.js\b/g;
 
 /**
- * Renames the files of a bundle. In each name, a number replaces the hash. The numbers follow the order of the imports,
- * so that equal sources give equal names on every machine. A number is as long as a hash, so that source maps stay right.
+ * Renames a bundle's files, replacing the hash in each name with a number. Files are numbered in import order, so the
+ * same sources produce the same names on every machine. Numbers are padded to the length of a hash, to keep source maps
+ * valid.
  *
  * @param texts the texts of the bundle's files, by name.
  * @param entries the files that import all others, directly or indirectly. They keep their names.

@@ -15,7 +15,7 @@ import { executableFor } from "../targets.ts";
 /** Time limit for the program that makes a code cache. After this time, the program exits with code 1. */
 const RUN_MS_MAX = 60_000;
 
-/** The number of successive runs that must make the same code cache before the build uses the cache. */
+/** How many consecutive runs must produce the same code cache before the build accepts it. */
 const EQUAL_RUNS = 3;
 
 /** The number of runs after which the build gives up on getting a reproducible cache. */
@@ -24,16 +24,16 @@ const RUNS_MAX = 30;
 const SCRIPT = "engine.js";
 const CACHE = "engine.cache";
 
-/** Timeouts up to this length still end while the clock stands still: the pause between two writes of the log. */
+/** Timeouts up to this length still fire while the clock is frozen. This covers the delay between log writes. */
 const PAUSE_MS_MAX = 10;
 
 /**
  * The source of the program that makes the code cache, in its working directory. With arguments, the program runs the
  * script and writes the cache. Without arguments, it checks the cache: the exit code is 1 if V8 rejects it.
  *
- * The cache has the functions that have run, so each run must call the same ones. That is why the clocks stand still,
- * and random numbers, which set the first timers, are constant. All directories seem empty, because the agent's search
- * for abandoned temporary files would otherwise race with its end.
+ * The cache contains the functions that ran, so every run must call the same ones. The clocks are therefore frozen, and
+ * the random numbers that set the first timers are constant. All directories appear empty, because the agent's search
+ * for abandoned temporary files would otherwise race with its shutdown.
  */
 const MAKER_TEXT = `import { Script } from "node:vm";
 const filename = "${SCRIPT}", path = "${CACHE}";
@@ -71,15 +71,15 @@ export async function makeCache(directory: string, compile: Compile): Promise<Ui
   const entry = `${directory}/cache_maker.js`;
   const maker = `${directory}/${executableFor(Deno.build.target)}`;
   await Deno.writeTextFile(entry, MAKER_TEXT);
-  // A cache notes the functions that another thread is just compiling, so it would differ from run to run. V8 accepts
-  // a cache with and without this flag.
+  // Disable concurrent compilation. The cache records which functions another thread is compiling, so it would differ
+  // from run to run. V8 accepts the cache with or without this flag.
   await compile(
     { entry, included: [`${directory}/${SCRIPT}`], v8Flags: ["--no-concurrent-sparkplug"] },
     maker,
   );
 
-  // Nothing listens on the address `join`. So the agent cannot join, and exits. This is intended: an agent that
-  // continues to run calls functions in a different order each time, and each run would make a different cache.
+  // Nothing is listening on the `join` address, so the agent fails to join and exits. This is deliberate: an agent that
+  // kept running would call functions in a different order each time, producing a different cache.
   const join = `127.0.0.1:${freePort()}`;
   const agent = ["agent", "-node=a", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0", `-join=${join}`];
   await repeatUntilEqual(`${directory}/${CACHE}`, async () => {
@@ -96,8 +96,8 @@ export async function makeCache(directory: string, compile: Compile): Promise<Ui
 }
 
 /**
- * Repeats `writeCache` until {@linkcode EQUAL_RUNS} successive runs have made the same cache, so that every build has
- * the same bytes. Input and output can still end in another order, which makes a different cache.
+ * Repeats `writeCache` until {@linkcode EQUAL_RUNS} consecutive runs produce the same cache, so that builds are
+ * reproducible. A single run is not enough, because I/O can complete in a different order, which changes the cache.
  */
 async function repeatUntilEqual(cache: string, writeCache: () => Promise<unknown>): Promise<void> {
   let last = "";

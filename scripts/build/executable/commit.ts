@@ -14,7 +14,7 @@ const DIGITS = 8;
  */
 export async function commitOf(root: string): Promise<string> {
   if (!ARCHIVED.startsWith("$")) return ARCHIVED.slice(0, DIGITS);
-  // Without this check, git would name the commit of another repository that contains the directory.
+  // Without this check, git would report the commit of an enclosing repository.
   if (!existsSync(`${root}/.git`)) return "unknown";
   const commit = await run(root, "git", ["rev-parse", "HEAD"]).catch(() => undefined);
   if (commit === undefined || !commit.ok) return "unknown";

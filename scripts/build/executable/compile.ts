@@ -57,7 +57,7 @@ export interface Program {
   readonly entry: string;
   /** The files that the program reads at run time, in `import.meta.dirname`. */
   readonly included: readonly string[];
-  /** Flags for V8, beside those of {@linkcode RUNTIME_OPTIONS}. */
+  /** Extra V8 flags, in addition to those in {@linkcode RUNTIME_OPTIONS}. */
   readonly v8Flags?: readonly string[];
 }
 
@@ -100,7 +100,7 @@ function compileArguments(program: Program, target: string, file: string): strin
   ];
 }
 
-/** @returns in one line why `deno compile` could not download its runtime, or undefined if it failed for another reason. */
+/** @returns a one-line reason why `deno compile` could not download its runtime, or undefined for any other failure. */
 export function downloadFailure(output: string): string | undefined {
   // An interrupted download is reported without its URL.
   const chain = /Setting up base binary\.\n((?:.+\n?)+)/.exec(output)?.[1];
@@ -160,10 +160,7 @@ export async function largePageCompiler(root: string): Promise<Compile> {
   return withRuntime(await largePageRuntime(await readRuntime(), Deno.version.deno, `${root}/.cache`));
 }
 
-/**
- * Sets the modification time of all files to the same value. The executable contains these times. So equal sources
- * give equal executables.
- */
+/** Gives all files the same modification time. The executable embeds these times, so this keeps builds reproducible. */
 async function settleTimes(directory: string): Promise<void> {
   for await (const { name } of Deno.readDir(directory)) await Deno.utime(`${directory}/${name}`, 0, 0);
 }

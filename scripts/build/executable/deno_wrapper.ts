@@ -8,8 +8,8 @@ import { basename } from "node:path";
 import { optionsOf, type Program } from "./compile.ts";
 
 /**
- * Turns off what only `deno run` does: it looks for new versions, and it adds a directory with its own `node` to PATH.
- * If PATH was not set, handlers would then find no other program.
+ * Disables two features that only `deno run` has: checking for updates, and adding a directory with a `node` shim to
+ * PATH. If PATH was unset, the shim would be the only program that handlers could find.
  */
 const LIKE_AN_EXECUTABLE = "DENO_NO_UPDATE_CHECK=1 DENO_DISABLE_NODE_SHIM=1";
 
@@ -17,9 +17,9 @@ const LIKE_AN_EXECUTABLE = "DENO_NO_UPDATE_CHECK=1 DENO_DISABLE_NODE_SHIM=1";
 const SCRIPT_START = `#!/bin/bash\n${LIKE_AN_EXECUTABLE} exec`;
 
 /**
- * Writes the script `file`. The directory `FILE.files` gets the program and a copy of the Deno that runs the build,
- * because other users may be unable to read the original. The script has absolute paths: it can be copied, and the
- * directory must stay.
+ * Writes the wrapper script to `file`. The program goes into the `FILE.files` directory, along with a copy of the
+ * running Deno, because other users may be unable to read the original. The script uses absolute paths, so it can be
+ * copied, but the directory must stay in place.
  */
 export async function writeDenoWrapper(program: Program, file: string): Promise<void> {
   const { entry, included } = program;

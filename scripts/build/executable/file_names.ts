@@ -1,9 +1,9 @@
 /** The names of the files in the executable. */
 
-/** The scripts, without the ending `.js`. Each has a file in `entries`. */
+/** The script names, without the `.js` extension. Each has an entry point in `entries`. */
 export type ScriptName = "brief" | "client" | "engine" | "logs_step";
 
-/** The file with which the executable starts. It runs one of the scripts. */
+/** The executable's entry point, which runs one of the scripts. */
 export const ENTRY = "serf.js";
 
 /** The module that runs the engine. */

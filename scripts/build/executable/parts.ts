@@ -1,4 +1,4 @@
-/** Bundles programs into modules. Each part of a program that is loaded only when it is needed is a module of its own. */
+/** Bundles programs into modules. Each lazily loaded part of a program becomes a separate module. */
 import { basename } from "node:path";
 import { numberChunks } from "./chunk_names.ts";
 import { commitOf } from "./commit.ts";
@@ -21,11 +21,10 @@ export function checkDenoVersion(version: string): void {
  * Bundles programs, inserts the hash of the commit, and removes the comments.
  *
  * @param root the project's directory.
- * @param directory a directory for temporary files, without other scripts.
- * @param entries the main files of the programs in `root`, without the ending `.ts`. The modules contain code that several
- * of them use once.
- * @param options further options of `deno bundle`.
- * @returns the modules' texts by file name. The main files keep their names, without their directory. Equal sources give equal modules.
+ * @param directory a directory for temporary files. It must not contain other scripts.
+ * @param entries the entry points relative to `root`, without the `.ts` extension. Shared code is bundled only once.
+ * @param options extra options for `deno bundle`.
+ * @returns each module's source, keyed by file name. Entry points keep their base names. The output is reproducible.
  * @throws {BuildError} when bundling fails.
  */
 export async function bundleParts(

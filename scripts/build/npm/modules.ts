@@ -1,7 +1,8 @@
 /**
- * Writes the code of the npm package. The library is one CommonJS file, because Jest and older versions of Node.js cannot
- * `require` an ES module. The ES modules of the library only pass its exports on, to programs and to the command `serf`.
- * So the package has the code once, and a program has each class once, however it loads the package.
+ * Writes the code of the npm package. The library is one CommonJS file, because Jest and older versions of Node.js
+ * cannot `require` an ES module. The library's ES modules just re-export that file for applications and the `serf`
+ * command. The package therefore ships the code only once, and an application gets a single copy of each class, however
+ * it loads the package.
  */
 import { build, type Plugin, transform } from "esbuild";
 import { LIBRARY } from "../declarations.ts";
@@ -9,10 +10,15 @@ import { bundleParts } from "../executable/parts.ts";
 import { BuildError } from "../executable/run.ts";
 import { lineMap, sourceTexts } from "./source_maps.ts";
 
-/** For an uncaught error, Node.js prints the whole line that has thrown it. Without a limit, a line has up to 60 KB. */
+/**
+ * Limits line length, because Node.js prints the whole source line for an uncaught error. Lines would otherwise reach
+ * 60 KB.
+ */
 const SHORT_LINES = { minifyWhitespace: true, lineLimit: 400, charset: "utf8" } as const;
 const CODE = "library.cjs";
-/** A runtime scans a CommonJS file for exports if an ES module imports it. With this short file between them, it does not. */
+/**
+ * Runtimes scan a CommonJS file for exports when an ES module imports it. This small shim spares the library that scan.
+ */
 const LOADER = "load.cjs";
 
 /** If esbuild bundles a program as an ES module, `require` throws. `getBuiltinModule` exists since Node.js 20.16 and 22.3. */
@@ -34,7 +40,7 @@ const BUILT_IN_MODULES: Plugin = {
 /** Afterwards, the caller must end esbuild with `stop()`. */
 export async function writeModules(root: string, directory: string): Promise<void> {
   const write = (name: string, text: string) => Deno.writeTextFile(`${directory}/${name}`, text);
-  // Users see the names of the classes when they log an object.
+  // Keep class names, because users see them when they log an object.
   const options = ["--minify", "--keep-names", "--sourcemap=inline"];
   const parts = await bundleParts(root, directory, ["main", ...LIBRARY], ...options);
   for (const [name, text] of parts) await write(name, text);
@@ -73,7 +79,10 @@ async function libraryParts(directory: string, names: readonly string[]): Promis
   return new Map(Array.from(found, (name) => [name, outputs[name]!.exports]));
 }
 
-/** Makes a CommonJS module with a function for each part, which returns its exports. A part runs when it is first needed. */
+/**
+ * Builds a CommonJS module with one function per part. Each function loads its part on first use and returns the
+ * exports.
+ */
 async function joinParts(
   directory: string,
   names: readonly string[],
@@ -99,7 +108,10 @@ function passOn(name: string, exports: readonly string[]): string {
   return `import load from "./${LOADER}";\nexport const { ${exports.join(", ")} } = load("${name}");\n`;
 }
 
-/** @throws {BuildError} if the command uses an `export let` of the library: its copy would not follow an assignment. */
+/**
+ * @throws {BuildError} if the CLI imports an `export let` from the library, since its copy would miss later
+ *   assignments.
+ */
 function checkVariables(parts: ReadonlyMap<string, string>, library: ReadonlyMap<string, unknown>): void {
   const sources = (isLibrary: boolean) =>
     [...parts].filter(([name]) => library.has(name) === isLibrary).flatMap(([, text]) => sourceTexts(text));

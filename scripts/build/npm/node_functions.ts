@@ -1,14 +1,14 @@
 /**
- * Finds the functions of JavaScript that the library uses and Node.js 20.15 lacks, such as the methods of iterators.
- * `deno check` accepts them, because Deno's types always include the newest standard.
+ * Finds JavaScript built-ins that the library uses but Node.js 20.15 lacks, such as iterator helpers. `deno check`
+ * accepts them, because Deno's types always include the newest standard.
  */
 import { relative } from "node:path";
 import ts from "typescript";
 
-/** Matches the files of TypeScript that declare what is newer than ES2023. Node.js 20 has all of ES2023. */
+/** Matches TypeScript's lib files for standards newer than ES2023. Node.js 20 supports all of ES2023. */
 const NEWER_STANDARD = /\/lib\.es(?:next|202[4-9]|20[3-9]\d)\b[^/]*$/;
 
-/** What Node.js 20.15 has of the newer standards. */
+/** The features from newer standards that Node.js 20.15 does support. */
 const PRESENT = new Set(["dispose", "asyncDispose", "isWellFormed", "toWellFormed"]);
 
 const OPTIONS: ts.CompilerOptions = {
@@ -21,7 +21,7 @@ const OPTIONS: ts.CompilerOptions = {
 
 /**
  * @param root the project's directory.
- * @param entries the entries' names in `root`, without the ending `.ts`.
+ * @param entries the entry points relative to `root`, without the `.ts` extension.
  * @returns `file:line: name` for each use in a file that the entries can load.
  */
 export function findMissingFunctions(root: string, entries: readonly string[]): string[] {
@@ -42,7 +42,7 @@ export function findMissingFunctions(root: string, entries: readonly string[]): 
   return uses;
 }
 
-/** Lists a node and all below it, without types and their imports. */
+/** Lists a node and its descendants, skipping types and type-only imports and exports. */
 function runtimeNodes(node: ts.Node, found: ts.Node[] = []): ts.Node[] {
   const isTypeImport = ts.isImportDeclaration(node) && node.importClause?.isTypeOnly;
   const isTypeExport = ts.isExportDeclaration(node) && node.isTypeOnly;
@@ -67,7 +67,7 @@ function isMissing(name: ts.Identifier, checker: ts.TypeChecker): boolean {
     values.every((each) => NEWER_STANDARD.test(each.getSourceFile().fileName));
 }
 
-/** For `const { groupBy } = Map`, this is the property, and not the new variable. */
+/** Resolves an identifier. For `const { groupBy } = Map`, returns the property instead of the new variable. */
 function symbolOf(name: ts.Identifier, checker: ts.TypeChecker): ts.Symbol | undefined {
   const { parent } = name;
   const isUnpacked = ts.isBindingElement(parent) && (parent.propertyName ?? parent.name) === name;

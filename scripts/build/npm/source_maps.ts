@@ -1,8 +1,10 @@
-/** Reads source maps, and makes those of the npm package small. */
+/** Reads source maps, and shrinks them for the npm package. */
 import { Buffer } from "node:buffer";
 import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-codec";
 
-/** The sources of the project, as seen from `dist/npm`. Those of npm packages have a path of the machine that builds. */
+/**
+ * Matches the project's own sources, relative to `dist/npm`. The paths of npm dependencies depend on the build machine.
+ */
 const OWN_SOURCE = /^\.\.\/\.\.\/(lib\/|\w+\.ts$)/;
 
 /**

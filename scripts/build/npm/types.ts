@@ -11,8 +11,8 @@ const GLOBALS = `declare global {
 `;
 
 /**
- * The declarations exist once, because TypeScript takes two copies of a class with private fields for different types.
- * They count as CommonJS, which both kinds of modules may import.
+ * Writes a single set of declarations, because TypeScript treats two copies of a class with private fields as different
+ * types. They are marked as CommonJS, so that both kinds of module can import them.
  */
 export async function writeTypes(root: string, directory: string): Promise<void> {
   await writeDeclarations(root, `${directory}/types`, LIBRARY);

@@ -17,7 +17,7 @@ function cost(what: string, ratioMax: number): Figure {
   return figure(what, "us", { of: "peer", ratioMax }, [5, 2]);
 }
 
-/** Time for which the CPU use of the idle agent is measured. The results do not include this idle CPU use. */
+/** How long to measure the agent's idle CPU use, which is subtracted from the results. */
 function idleMs({ isQuick }: Effort): number {
   return isQuick ? 200 : 1_000;
 }
@@ -81,7 +81,7 @@ class RequestMeter implements Meter {
 }
 
 /**
- * Measures the CPU time of an agent for one RPC request. The command `event` comes last: the agent keeps the events in
+ * Measures the CPU time of an agent for one RPC request. The `event` command comes last: the agent keeps the events in
  * its memory, and this could change the results of later measurements.
  */
 export const REQUEST_GROUP: Group = {
@@ -104,7 +104,7 @@ export const REQUEST_GROUP: Group = {
   },
 };
 
-/** Measures the CPU time of an agent for one request of its member list, which has 1 001 members. */
+/** Measures an agent's CPU time per `members` request, with 1 001 members. */
 export const LARGE_GROUP: Group = {
   name: "members-1001",
   roles: ["ours", "peer"],

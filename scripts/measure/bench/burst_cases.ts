@@ -1,4 +1,4 @@
-/** Measures how many user events a second seven agents carry: one sender, and one RPC stream at each agent. */
+/** Measures the user event throughput of seven agents, with one sender and one RPC stream per agent. */
 import { sleep } from "../../../tests/lab/agents.ts";
 import { quantile } from "../tables.ts";
 import { type Bus, BUS_ROLES, numbered, numberOf, openBus } from "./bus.ts";
@@ -7,7 +7,10 @@ import { figure, type Group, type Meter, type Side } from "./meter.ts";
 const SIZE = 7;
 /** The steady rates, in events per second. */
 const RATES = [2_000, 5_000];
-/** The length of a steady series. The times of its first half do not count: new agents still compile their code. */
+/**
+ * The duration of a fixed-rate series. Latencies from the first half are ignored, because new agents are still
+ * compiling their code.
+ */
 const SERIES_MS = 20_000;
 /** The number of events that are sent as fast as the agent answers. */
 const FLOOD_EVENTS = 50_000;
@@ -15,15 +18,15 @@ const FLOOD_EVENTS = 50_000;
 const WINDOW = 1_000;
 /** The interval at which the sender sends the events that are due. */
 const TICK_MS = 2;
-/** Deliveries that have not happened at this time after the last reply count as missing. */
+/** How long to wait after the last reply before counting outstanding deliveries as missing. */
 const GIVEN_UP_MS = 5_000;
 
 interface Outcome {
   /** The share of the deliveries that did not happen. */
   readonly missingPercent: number;
-  /** From the time at which an event was due until all agents have it: the 99th percentile. */
+  /** The 99th percentile of the time from when an event was due until all agents have it. */
   readonly lateMs: number;
-  /** The events that all agents have, per second until the last of them. */
+  /** The number of events per second that reached all agents, measured up to the last such event. */
   readonly wholePerSecond: number;
   /** The CPU time of all agents, divided by the deliveries that happened. */
   readonly cpuMicros: number;

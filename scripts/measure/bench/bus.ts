@@ -11,7 +11,7 @@ import type { Side } from "./meter.ts";
 
 export const PAYLOAD_BYTES = 100;
 const NATS = existing("/usr/sbin/nats-server");
-/** In groups about events, NATS takes the role `floor`. */
+/** The event benchmarks use NATS for the `floor` role. */
 export const BUS_ROLES: readonly Side["role"][] = NATS === undefined
   ? ["ours", "peer"]
   : ["ours", "peer", "floor"];
@@ -24,10 +24,10 @@ export interface Bus {
   stop(): Promise<void>;
 }
 
-/** @param index of the process that has delivered the payload. */
+/** @param index the index of the process that delivered the payload. */
 type OnEvent = (index: number, payload: Uint8Array) => void;
 
-/** @param args further flags of the agents. */
+/** @param args extra flags for the agents. */
 export function openBus(
   side: Side,
   size: number,

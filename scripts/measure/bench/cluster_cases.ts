@@ -5,7 +5,7 @@ import { BenchCluster, CLUSTER_SIZE } from "./cluster.ts";
 import { eventually, sleep } from "../../../tests/lab/agents.ts";
 import { type Effort, figure, type Group } from "./meter.ts";
 
-/** Waiting time after the start of a cluster. After this time, the agents' CPU use is steady. */
+/** How long to wait after starting a cluster for the agents' CPU use to stabilize. */
 const WARM_MS = 60_000;
 /** Interval at which the benchmark checks whether the agents have logged a failure. */
 const LOOK_MS = 5;
@@ -86,7 +86,7 @@ class FailureMeter {
 
   constructor(readonly cluster: BenchCluster) {}
 
-  /** @param signal a stopped process answers nothing and closes no connection, like a host that has lost power. */
+  /** @param signal SIGSTOP simulates a host that lost power: the process neither responds nor closes its connections. */
   async sample(signal: "SIGKILL" | "SIGSTOP"): Promise<number> {
     await this.#restarted;
     await sleep(Math.max(0, this.#recoveredMs - performance.now()));

@@ -135,7 +135,7 @@ async function eventCpuMs(agents: readonly RunningAgent[]): Promise<number> {
   return median(samples);
 }
 
-/** Call this after measuring CPU time, to which the RPC streams would add. */
+/** Call this after measuring CPU time, because the RPC streams would inflate that measurement. */
 async function eventDelayMs(agents: readonly RunningAgent[]): Promise<number> {
   const clients: RpcClient[] = [];
   const samples: number[] = [];

@@ -13,11 +13,11 @@ interface Pace {
   readonly gapMs: number;
   readonly events: number;
   readonly quickEvents: number;
-  /** How often the programs play the series, in turns. Once by default. */
+  /** How many times each program runs the series, taking turns. Defaults to 1. */
   readonly rounds?: number;
   /**
-   * Limits for the time from the sending of an event until all agents have it. The first is for the median, the second
-   * for the 90th percentile. If undefined, the times of HashiCorp's agents are the limits.
+   * The latency goals (median and 90th percentile) for an event to reach all agents. If undefined, the goal is to match
+   * HashiCorp's agents.
    */
   readonly goalMs: readonly [number, number] | undefined;
   /** Maximum ratio of our agents' CPU use to that of HashiCorp's agents. */
@@ -33,9 +33,9 @@ const PACES: readonly Pace[] = [
   { text: "5 ms", gapMs: 5, events: 1_500, quickEvents: 200, rounds: 3, goalMs: undefined, cpuRatioMax: 1 },
 ];
 /**
- * The time from the sending of an event until all of HashiCorp's agents have it. It was measured on the machine for
- * which {@linkcode Pace.goalMs} was chosen. If HashiCorp's agents are slower on another machine, the limits for our
- * agents increase by the same factor.
+ * How long an event takes to reach all of HashiCorp's agents. It was measured on the machine for which
+ * {@linkcode Pace.goalMs} was chosen. If HashiCorp's agents are slower on another machine, the limits for our agents
+ * increase by the same factor.
  */
 const PEER_MS = 300;
 /**
@@ -43,11 +43,11 @@ const PEER_MS = 300;
  * minute.
  */
 const GIVEN_UP_MS = 60_000;
-/** Waiting time before each series of events. Within this time, the gossip about earlier events ends. */
+/** How long to wait before each series, so that gossip about earlier events can finish. */
 const REST_MS = 1_000;
 /**
- * Number of events before the first measurement. By `--trace-opt`, V8 optimizes an agent's code during its first 13 000
- * events, which takes more than a tenth of the CPU time. HashiCorp's agents need no warm-up.
+ * Number of events before the first measurement. According to `--trace-opt`, V8 optimizes an agent's code during its
+ * first 13 000 events, which takes more than a tenth of the CPU time. HashiCorp's agents need no warm-up.
  */
 const WARM_UP_EVENTS = 15_000;
 /**
@@ -152,7 +152,7 @@ class PaceRun {
 
 /** Measures the time until all agents have reported an event. */
 class Listeners {
-  /** The events that some agents have not reported yet, by number. `count` is the number of these agents. */
+  /** The events that have not reached every agent yet, keyed by number. `count` is the number of agents remaining. */
   readonly #missing = new Map<number, { count: number; onAll: () => void }>();
   #sent = 0;
 

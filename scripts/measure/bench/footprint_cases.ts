@@ -7,8 +7,7 @@ import { settled, startResponder } from "./responder.ts";
 import { startAgent } from "./subjects.ts";
 
 /**
- * The lengths of the member lists of two agents. The agents differ only in the length, so the difference in their
- * memory gives the memory for each member.
+ * The member counts for two otherwise identical agents. The difference in their memory use gives the cost per member.
  */
 const FEW = 1_000;
 const MANY = 4_000;

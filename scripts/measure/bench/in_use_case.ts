@@ -6,7 +6,7 @@ import { figure, type Group } from "./meter.ts";
 
 const SIZE = 3;
 const RUN_MS = 20 * 60_000;
-/** The memory rises and falls with the collections, so it is sampled in the last minutes. */
+/** Memory use rises and falls with garbage collection, so it is sampled repeatedly over the last few minutes. */
 const SAMPLES = 24;
 const SAMPLE_GAP_MS = 5_000;
 

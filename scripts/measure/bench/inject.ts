@@ -1,4 +1,4 @@
-/** Adds many invented members to an agent's list, with one push/pull over TCP. See protocol.md B. */
+/** Adds many fake members to an agent's list, with one push/pull over TCP. See protocol.md B. */
 import { NO_BYTES } from "../../../lib/base/bytes.ts";
 import type { Alive } from "../../../lib/memberlist/messages/messages.ts";
 import {
@@ -8,11 +8,11 @@ import {
 import { encodeTags } from "../../../lib/serf/members/tags.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 
-/** The protocol versions of the invented members. HashiCorp's agents send the same versions. */
+/** The protocol versions of the fake members. HashiCorp's agents send the same versions. */
 const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 5);
 const TAGS = encodeTags(new Map([["dc", "east"], ["role", "web"]]), 5);
 
-/** An invented member that is alive. Its address is 127.9.0.0 for index 0, 127.9.0.1 for index 1, and so on. */
+/** A fake live member. Its address is 127.9.0.0 for index 0, 127.9.0.1 for index 1, and so on. */
 export function memberAt(index: number, port: number, meta: Uint8Array = NO_BYTES): Alive {
   return {
     node: `member-${String(index).padStart(5, "0")}`,
@@ -24,7 +24,7 @@ export function memberAt(index: number, port: number, meta: Uint8Array = NO_BYTE
   };
 }
 
-/** Encodes a push/pull message with `count` invented members that are alive. @param port the members' gossip port. */
+/** Encodes a push/pull message with `count` fake live members. @param port the members' gossip port. */
 export function encodeMembers(count: number, port: number): Uint8Array {
   const writer = new MsgpackWriter(100 * count);
   encodePushPullHeader(writer, { join: false, nodes: count, userStateLen: 0 });
@@ -36,9 +36,9 @@ export function encodeMembers(count: number, port: number): Uint8Array {
 }
 
 /**
- * Adds `count` invented members to the list of the agent at `host`, with one push/pull.
+ * Adds `count` fake members to the list of the agent at `host`, with one push/pull.
  *
- * @param port the gossip port of the invented members.
+ * @param port the gossip port of the fake members.
  * @returns the size of the agent's reply in bytes.
  */
 export async function injectMembers(host: string, count: number, port: number): Promise<number> {

@@ -5,10 +5,10 @@ import { NetworkLab } from "../../../tests/lab/network/network_lab.ts";
 import { CLUSTER_SIZE } from "./cluster.ts";
 import type { Side } from "./meter.ts";
 
-/** Time limit for a change of the members to reach all agents. */
+/** The time limit for a membership change to reach all agents. */
 const AGREE_MS = 180_000;
 
-/** A process can have only one lab, so both sides share it. Their clusters are started one after the other. */
+/** A process can have only one lab, so both sides share it. Their clusters are started one at a time. */
 let shared: { readonly lab: NetworkLab; users: number } | undefined;
 
 export class LabCluster {

@@ -1,4 +1,4 @@
-/** Measures several executables in turns, so that other load on the machine affects all of them equally. */
+/** Measures several executables alternately, so that other load on the machine affects all of them equally. */
 import { median } from "../tables.ts";
 import type { Goal, Row } from "./table.ts";
 
@@ -87,7 +87,7 @@ export async function measureGroup(
   }
 }
 
-/** Calls all meters in turns, `rounds` times. @returns the median result of each meter. */
+/** Samples each meter in turn, for `rounds` rounds. @returns the median result of each meter. */
 export async function alternate(meters: readonly Meter[], rounds: number): Promise<number[]> {
   const samples: number[][] = meters.map(() => []);
   for (let round = 0; round < rounds; round++) {

@@ -62,7 +62,7 @@ export async function floodPackets(
       if (sent < count) void socket.send(packets[sent++ % packets.length]!, to);
     }
   } catch {
-    // The timer `watchdog` has closed the socket, because packets were lost.
+    // The watchdog closed the socket because packets were lost.
   }
   clearTimeout(watchdog);
   if (received === count) socket.close();

@@ -1,4 +1,4 @@
-/** Measures how long an agent needs from its start until it answers, and how much CPU time this takes. */
+/** Measures how long an agent takes to start responding, and how much CPU time it uses until then. */
 import { cpuMicros } from "./measure.ts";
 import { eventually, kill } from "../../../tests/lab/agents.ts";
 import { figure, type Group, type Meter, type Side } from "./meter.ts";

@@ -1,4 +1,4 @@
-/** Measures how soon agents get the user events that a fault of the network has kept from them. */
+/** Measures how quickly agents catch up on user events that they missed because of a network fault. */
 import { sleep } from "../../../tests/lab/agents.ts";
 import { CLUSTER_SIZE } from "./cluster.ts";
 import { LabCluster } from "./lab_cluster.ts";
@@ -9,9 +9,9 @@ const CUT_MS = 1_500;
 /** The number of agents on the side of a partition that sends the events. */
 const SENDERS = 6;
 const PARTITION_EVENTS = 1_000;
-/** At this interval between events, gossip carries all of them to the side of their senders. */
+/** The interval between events. At this rate, gossip delivers all of them within the senders' side of the partition. */
 const GAP_MS = 20;
-/** After this time, an event counts as lost. It is two intervals of push/pull. */
+/** An event counts as lost after this long, which is two push/pull intervals. */
 const GIVEN_UP_MS = 60_000;
 
 export const REPAIR_GROUP: Group = {
@@ -22,7 +22,7 @@ export const REPAIR_GROUP: Group = {
     figure("1000 missed events after a partition", "ms", { of: "limit", max: 3_000 }),
   ],
   open: async (side) => {
-    // The interval shortens only the wait before the measurement.
+    // The short reconnect interval only reduces the wait before the measurement starts.
     const cluster = await LabCluster.start(side, { reconnect_interval: "2s" });
     return {
       meters: [{ sample: () => lastEventMs(cluster) }, { sample: () => partitionMs(cluster) }],
@@ -31,11 +31,15 @@ export const REPAIR_GROUP: Group = {
   },
 };
 
-/** One agent receives nothing during the gossip about an event. @returns the time from then until all have it. */
+/**
+ * Drops all traffic to one agent while an event is gossiped.
+ * @returns the time from restoring the network until all agents have the event.
+ */
 async function lastEventMs(cluster: LabCluster): Promise<number> {
   const { lab, agents } = cluster;
   const { host } = agents.at(-1)!.spec;
-  // The agent refutes the suspicions of the previous cut first. The random part is the phase of the probes.
+  // Let the agent refute the suspicions from the previous outage. The random delay varies the timing relative to
+  // probes.
   await sleep(3_000 + 1_000 * Math.random());
   lab.setAll({ lossRatio: 1 }, (_, to) => to === host);
   const name = await cluster.send(0);
@@ -44,7 +48,7 @@ async function lastEventMs(cluster: LabCluster): Promise<number> {
   return await timeUntilWhole(cluster, [name]);
 }
 
-/** @returns the time from when all agents list each other as alive again until all have the events of one side. */
+/** @returns how long one side's events take to reach all agents, once the agents see each other as alive again. */
 async function partitionMs(cluster: LabCluster): Promise<number> {
   const { lab, agents } = cluster;
   const senders = agents.slice(0, SENDERS);

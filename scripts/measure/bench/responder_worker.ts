@@ -15,7 +15,7 @@ let bytesOut = 0;
 
 function send(bytes: Uint8Array, to: Deno.Addr): void {
   bytesOut += bytes.length;
-  // Sending fails if the agent has ended. The error needs no handling.
+  // Ignore errors. Sending fails if the agent has exited.
   socket.send(bytes, to).catch(() => {});
 }
 

@@ -6,7 +6,7 @@ import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 const DEPTH = 64;
 /** A reply is complete when nothing arrives for this time. */
 const QUIET_MS = 500;
-/** The number of every request. It is always the same, so that all replies have the same length. */
+/** The sequence number of every request. It is constant so that all replies have the same length. */
 const SEQ = 7;
 
 /** Begins a request. Some commands need a body after it. */
@@ -84,7 +84,7 @@ export class RpcFlood {
   async #readUntilQuiet(): Promise<number> {
     await writeAll(this.conn, this.request);
     for (let total = 0;;) {
-      // The first byte of a long reply can take longer than the pause that marks its end.
+      // Don't start the timer until the first byte arrives, because a long reply can take more than QUIET_MS to begin.
       const timer = total === 0 ? undefined : setTimeout(() => this.close(), QUIET_MS);
       const count = await this.conn.read(this.#buffer).catch(() => undefined);
       clearTimeout(timer);

@@ -16,7 +16,7 @@ export const AGENT_NAME = "bench";
  * Lists the executables to compare. Each executable has its own range of addresses. Compiles the program that does
  * nothing.
  * @param peer the path of HashiCorp's executable, if there is one.
- * @param runsWithDeno true for scripts that run the programs on this Deno, in place of the executables.
+ * @param runsWithDeno true to use wrapper scripts that run on this Deno instead of compiled executables.
  */
 export async function prepareSides(
   root: string,

@@ -25,7 +25,7 @@ export interface Row {
 
 const HEAD = ["what", "ours", "peer", "ratio", "floor", "of floor", "goal", ""];
 
-/** Divides our value by that of HashiCorp's executable, by that of the runtime alone, or by a limit, as the goal says. */
+/** Divides our value by the goal's baseline: HashiCorp's executable, the bare runtime, or a fixed limit. */
 function goalRatio({ goal, ours, peer, floor }: Row): number {
   if (goal.of === "limit") return ours / ("max" in goal ? goal.max : goal.min);
   return ours / (goal.of === "peer" ? peer : floor);

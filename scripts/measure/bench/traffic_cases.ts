@@ -1,22 +1,22 @@
-/** Measures the traffic and the CPU use of ten agents at rest, after each of them has sent a user event. */
+/** Measures the traffic and the CPU use of ten idle agents, after each of them has sent a user event. */
 import { sleep } from "../../../tests/lab/agents.ts";
 import { LabCluster } from "./lab_cluster.ts";
 import { cpuMicros } from "./measure.ts";
 import { figure, type Group } from "./meter.ts";
 
-/** Waiting time after the events. After this time, the agents' CPU use is steady. */
+/** How long to wait after the events for the agents' CPU use to stabilize. */
 const WARM_MS = 60_000;
 /** The length of the measurement: three intervals of push/pull. */
 const REST_MS = 90_000;
 
-/** What an agent has used, as the mean of all agents. */
+/** The mean resource usage per agent. */
 interface Use {
-  /** The IP packets that its host has sent, with their headers. */
+  /** The size of the IP packets that the agent's host sent, including headers. */
   readonly bytes: number;
   readonly micros: number;
 }
 
-/** The goals are meant for a comparison with an earlier version: `--against` takes its executable too. */
+/** The goals assume a comparison with an earlier version, whose executable you can pass to `--against`. */
 export const TRAFFIC_GROUP: Group = {
   name: "traffic",
   roles: ["ours", "peer"],
@@ -26,7 +26,7 @@ export const TRAFFIC_GROUP: Group = {
   ],
   open: async (side, { scale }) => {
     const cluster = await LabCluster.start(side);
-    // It begins now, so that both sides are measured at the same time.
+    // Start now, so that both sides are measured at the same time.
     const use = usePerSecond(cluster, scale);
     use.catch(() => {});
     return {
@@ -53,7 +53,7 @@ async function useOf({ agents }: LabCluster): Promise<Use> {
   let bytes = 0;
   let micros = 0;
   for (const { pid } of agents) {
-    // The ninth number of an interface is that of its sent bytes.
+    // The ninth number on an interface's line is the number of bytes sent.
     const [, sent] = /^ *lab\w+: *(?:\d+ +){8}(\d+)/m.exec(await Deno.readTextFile(`/proc/${pid}/net/dev`))!;
     bytes += Number(sent);
     micros += await cpuMicros(pid);

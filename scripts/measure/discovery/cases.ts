@@ -2,14 +2,14 @@
 import { sleep } from "../../../tests/lab/agents.ts";
 import { CLUSTER_SIZE, DNS_PORT, type DnsCluster } from "./dns_cluster.ts";
 
-/** How each fault begins and ends at the agent with this index. */
+/** For each fault, the functions that inject it and clear it on the agent with the given index. */
 const FAULTS = {
   refused: [(cluster, index) => cluster.stopService(index), (cluster, index) => cluster.startService(index)],
   killed: [(cluster, index) => cluster.killAgent(index), (cluster, index) => cluster.startAgent(index)],
   silent: [(cluster, index) => cluster.setLoss(index, 1), (cluster, index) => cluster.setLoss(index, 0)],
 } satisfies Record<string, ((cluster: DnsCluster, index: number) => unknown)[]>;
 
-/** These have two of Consul's three servers among them. */
+/** The agents to kill. They include two of Consul's three servers. */
 const LOST_HALF = [0, 1, 3, 4, 5];
 /** Both programs notice a failure well within this time. */
 const NOTICE_MS = 15_000;
@@ -24,9 +24,9 @@ export async function timeToOmit(
   const [begin, end] = FAULTS[fault];
   const timesMs = [];
   for (let trial = 0; trial < trials; trial++) {
-    // Consul's servers only lose their services, because an election would add to its time.
+    // Never take down Consul's servers, only their services, because a leader election would inflate Consul's time.
     const index = fault === "refused" ? trial : 3 + trial % (cluster.observer - 3);
-    // The fault must come at any point between two checks, and between two probes.
+    // Inject the fault at a random point in the health check and probe intervals.
     await sleep(1_000 * Math.random());
     const startMs = performance.now();
     await begin!(cluster, index);

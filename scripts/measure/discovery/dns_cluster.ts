@@ -23,7 +23,7 @@ interface Place {
 export interface Product {
   readonly name: string;
   readonly binary: string;
-  /** The name that has the addresses of all working services. */
+  /** The DNS name that resolves to all healthy instances of the service. */
   readonly serviceName: string;
   config(place: Place): object;
 }
@@ -63,7 +63,10 @@ export function consul(binary: string): Product {
   };
 }
 
-/** The services listen in this process, on host 0 of the lab. The last agent is the one that is asked. */
+/**
+ * The services listen in this process, on host 0 of the lab. The last agent is the observer, which receives the DNS
+ * queries.
+ */
 export class DnsCluster {
   readonly observer = CLUSTER_SIZE - 1;
   readonly directory: string = Deno.makeTempDirSync({ prefix: "serf-discovery-" });
@@ -104,7 +107,7 @@ export class DnsCluster {
     try {
       agent.kill("SIGKILL");
     } catch {
-      // The agent has already ended.
+      // The agent has already exited.
     }
     await agent.status;
   }
@@ -128,7 +131,7 @@ export class DnsCluster {
     this.lab.setAll({ lossRatio }, (from, to) => from === host || to === host);
   }
 
-  /** The addresses of the service, as this agent has them. Empty after an error, and without a reply. */
+  /** Looks up the service's addresses on one agent. Returns an empty list on an error or if there is no reply. */
   async answerAt(index: number): Promise<string[]> {
     const server = { hostname: this.addressOf(index), port: DNS_PORT };
     // Without EDNS, Consul's answer has only three records.
@@ -136,7 +139,7 @@ export class DnsCluster {
     return reply === undefined ? [] : answersOf(reply);
   }
 
-  /** Waits until the answer of every agent has all members. */
+  /** Waits until every agent's DNS answer includes all members. */
   async untilWhole(): Promise<void> {
     for (let index = 0; index < CLUSTER_SIZE; index++) {
       await eventually(

@@ -7,7 +7,7 @@ import { Zone } from "../../../lib/dns/zone.ts";
 import type { Serf } from "../../../lib/serf/serf.ts";
 import { SerfCluster } from "../../../lib/sim/serf_cluster.ts";
 
-/** The members announce themselves at their start. This gossip is over by then. */
+/** How long to wait for the members' startup gossip to finish. */
 const REST_MS = 10_000;
 const LIMIT_MS = 60_000;
 
@@ -20,7 +20,8 @@ export function timeToSpread(size: number, trials: number): number[] {
     cluster.runFor(REST_MS);
     const startMs = clock.nowMs();
     const query = encodeQuery(`web${trial}.service.serf`);
-    // The members without the answer, each with the revision of its list. Only a change of the list can bring the answer.
+    // Maps each member that cannot answer yet to its member list revision. Its answer can only change when the list
+    // does.
     const waiting = new Map(cluster.nodes.map(({ life: { serf } }) => [serf, serf.membersRevision]));
     cluster.node(trial).life.setTags({ [`web${trial}`]: "8080" });
     const hasSpread = cluster.runUntil(() => {
@@ -36,7 +37,7 @@ export function timeToSpread(size: number, trials: number): number[] {
   });
 }
 
-/** Asks a new zone, because the zones of all members together would need a gigabyte. */
+/** Queries a temporary zone, because keeping a zone for every member would take a gigabyte. */
 function hasAnswer(serf: Serf, query: Uint8Array): boolean {
   const responder = new Responder(new Zone(serf, new SeededRandom(1)), () => false);
   return decodeReply(responder.answer(query, { dnsDomain: "serf", dnsTtlMs: 0 }).bytes).answers.length > 0;

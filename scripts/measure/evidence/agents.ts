@@ -1,6 +1,6 @@
 /**
- * Tells stories about real agents, ours and HashiCorp's: crashes, leaves, returns at other addresses. Counts the wrong
- * reports, and measures the time until all members know the truth.
+ * Runs scenarios ("stories") on real agents, ours and HashiCorp's: crashes, leaves, and rejoins from new addresses.
+ * Counts the wrong reports, and measures how long it takes all members to learn the true state.
  */
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { Cast } from "../../../tests/lab/stories/cast.ts";
@@ -15,24 +15,24 @@ import { ROOT } from "../../support/root.ts";
 import { count, markdownTable, type Progress, quantile } from "../tables.ts";
 
 const SIZE = 10;
-/** Further members, for stories about new names. */
+/** Extra members, for stories that need a new name. */
 const SPARES = 3;
 /** How much is measured. */
 const FULL = {
-  /** Crashes of one member while nothing else happens. At most 9. */
+  /** How many times to crash one member in an otherwise quiet cluster. At most 9. */
   crashes: 7,
-  /** Time in which stories begin. */
+  /** How long to keep starting new stories. */
   storiesMs: 300_000,
 };
-/** Maximum time for the stories that still run at the end. */
+/** The maximum wait for stories that are still running at the end. */
 const LAST_STORIES_MS = 150_000;
 /** Time until all members have detected the last crash. */
 const REST_MS = 31_000;
-/** Maximum time until all members agree while nothing happens. */
+/** The time limit for all members of a quiet cluster to agree. */
 const AGREED_MS = 120_000;
 /** The stories that need no simulated network. */
 const PLAYED = STORY_NAMES.filter((name) => !SIMULATED_ONLY.includes(name));
-/** The changes that these stories have. */
+/** The kinds of change that occur in these stories. */
 const KINDS = CHANGE_KINDS.filter((kind) => !["new tags", "pause", "cut"].includes(kind));
 
 /** A cluster, and what was measured in it. */
@@ -66,7 +66,7 @@ class Trial {
     await this.#agree();
   }
 
-  /** Tells random stories, several at once. The first member has no part in them, so the others can join through it. */
+  /** Runs several random stories concurrently. The first member is left out, so that the others can join through it. */
   async tell(storiesMs: number, seed: number): Promise<void> {
     const { stage } = this;
     const cast = new Cast(stage, stage.members.slice(SIZE));
@@ -105,7 +105,7 @@ export async function agentsTable(progress: Progress, { crashes, storiesMs } = F
   ];
   try {
     for (const trial of trials) await trial.form();
-    // In turns, so that other work on this machine disturbs all programs alike.
+    // Alternate between the clusters, so that other load on this machine affects them all equally.
     for (let index = 1; index <= crashes; index++) {
       for (const trial of trials) {
         await trial.crash(index);
@@ -148,7 +148,7 @@ function tableOf(trials: readonly Trial[]): string {
   ]);
 }
 
-/** The median and the greatest of some times, in seconds. */
+/** Formats the median and maximum of the times, in seconds. */
 function spread(timesMs: readonly number[]): string {
   if (timesMs.length === 0) return "-";
   const sorted = timesMs.toSorted((a, b) => a - b);

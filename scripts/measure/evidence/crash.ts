@@ -41,7 +41,7 @@ function timeOf(seed: number, size: number, options: Partial<MemberlistOptions>)
   const chosen = { options: { ...options, compression: false } };
   const cluster = memberlistCluster({ seed, size, checked: false, traced: false }, () => chosen);
   cluster.formAtOnce();
-  // For each seed, the member crashes at another time within a probe interval.
+  // Each seed crashes the member at a different point in the probe interval.
   cluster.runFor(REST_MS + seed * 137 % 1_000);
   const { timesMs, members } = crashAndDetect(cluster, cluster.node(3), {
     eventType: "leave",

@@ -4,7 +4,7 @@ import type { DoctorOutcome, DoctorTask } from "../../../tests/lab/doctor/run.ts
 import { count, markdownTable, percent, type Progress } from "../tables.ts";
 import { runInWorkers } from "../../../tests/lab/worker_pool.ts";
 
-/** Interval between two lines of progress, in runs. */
+/** The number of runs between progress lines. */
 const PROGRESS_RUNS = 200;
 /** The number of different mistakes of each kind that are printed. */
 const MISTAKES_MAX = 20;
@@ -42,7 +42,7 @@ export function tablesOf(outcomes: readonly DoctorOutcome[]): string {
   return `${totalsTable(outcomes)}\n\n${faultsTable(outcomes)}`;
 }
 
-/** The shares of named faults, by the number of faults at once. */
+/** Tabulates how often all faults were identified, by the number of simultaneous faults. */
 function totalsTable(outcomes: readonly DoctorOutcome[]): string {
   const groups = Map.groupBy(outcomes, ({ named, missed }) => named.length + missed.length);
   return markdownTable(
@@ -61,8 +61,8 @@ function totalsTable(outcomes: readonly DoctorOutcome[]): string {
 }
 
 /**
- * For each kind of fault: how often it was named, and the false findings of the runs in which it was alone. A line below
- * the table lists the kinds without a mistake.
+ * Tabulates how often each kind of fault was identified, and the false findings in runs where it was the only fault. A
+ * line below the table lists the kinds with no mistakes.
  */
 function faultsTable(outcomes: readonly DoctorOutcome[]): string {
   const kinds = [...new Set(outcomes.flatMap(({ faults }) => faults))].sort();
@@ -88,7 +88,7 @@ function falseCount(outcomes: readonly DoctorOutcome[]): number {
   return outcomes.reduce((sum, { falseFindings }) => sum + falseFindings.length, 0);
 }
 
-/** One line for each kind of mistake of the doctor, the most frequent first, with the seed of the simplest run. */
+/** Returns one line per kind of mistake that the doctor made, most frequent first, with the seed of the simplest run. */
 export function mistakesOf(outcomes: readonly DoctorOutcome[]): string[] {
   const missed = outcomes.flatMap((run) => run.missed.map((kind) => ({ run, kind, text: kind })));
   const wrong = outcomes.flatMap((run) =>
@@ -111,7 +111,7 @@ function summaries(label: string, mistakes: readonly Mistake[]): string[] {
   });
 }
 
-/** The same sentence about other members, and with other figures, has the same shape. */
+/** Normalizes a finding, so that sentences that differ only in member names and numbers compare equal. */
 function shapeOf(code: string, text: string): string {
   const shape = text.replace(/\bn\d+\b/g, "n").replace(/(n, )*n and (n|\d+ others)/g, "n").replace(
     /[\d.:]+/g,

@@ -7,10 +7,10 @@ import { count, markdownTable, pair, percent, type Progress, reported } from "..
 const SEED = 1;
 const SHARES = [0.5, 0.99, 0.9999] as const;
 const HEAD = [...SHARES.map((share) => `${share * 100} %`), "missed", "packets", "bytes"];
-/** Waiting time after a message. Within this time, the message spreads, and all queues become empty. */
+/** How long to wait after each message for it to spread and for all queues to drain. */
 const REST_MS = 8_000;
 
-/** For each cluster size, the number of messages that are sent one after the other. */
+/** For each cluster size, the number of messages to send one at a time. */
 const SINGLE_MESSAGES: Readonly<Record<number, number>> = { 30: 400, 1_000: 15, 10_000: 5 };
 const LOSSES = [0, 0.25] as const;
 
@@ -60,11 +60,11 @@ function compare(
   return reported(progress, [...scene, ...ticks.map((cell, index) => pair(cell, eager[index]!))]);
 }
 
-/** Sends the messages one after the other. The traffic in the result is the mean per message. */
+/** Sends the messages one at a time. The traffic in the result is the mean per message. */
 function sendSingles(cluster: GossipCluster, messages: number): GossipOutcome {
   for (let i = 0; i < messages; i++) {
     cluster.broadcast();
-    // Each message starts at another time within a gossip interval.
+    // Start each message at a different point in the gossip interval.
     cluster.runFor(REST_MS + i * 37 % 200);
   }
   const outcome = cluster.settle();

@@ -1,9 +1,9 @@
-/** Counts the incidents that `serf history` tells and misses in simulated clusters, and its false sentences. */
+/** Counts the incidents that `serf history` reports or misses in simulated clusters, and its false sentences. */
 import { type HistoryOutcome, type HistoryTask, INCIDENT_NAMES } from "../../../tests/lab/history/run.ts";
 import { runInWorkers } from "../../../tests/lab/worker_pool.ts";
 import { count, markdownTable, percent, type Progress } from "../tables.ts";
 
-/** The interval between two lines of progress, in runs. */
+/** The number of runs between progress lines. */
 const PROGRESS_RUNS = 100;
 /** An incident should need no more lines than this. */
 const LINES_MAX = 3;
@@ -60,7 +60,7 @@ export function tableOf(outcomes: readonly HistoryOutcome[]): string {
   );
 }
 
-/** Returns one line for each mistake, with the seed that repeats it. */
+/** Returns one line for each mistake, with the seed that reproduces it. */
 export function mistakesOf(outcomes: readonly HistoryOutcome[]): string[] {
   return outcomes.flatMap(({ seed, truths, told, missed, falseClaims }) =>
     [

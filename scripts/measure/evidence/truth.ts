@@ -7,7 +7,7 @@ import type { TruthOutcome, TruthTask } from "../../../tests/lab/stories/worker.
 import { runInWorkers } from "../../../tests/lab/worker_pool.ts";
 import { count, markdownTable, type Progress, quantile, seconds } from "../tables.ts";
 
-/** Interval between two lines of progress, in clusters. */
+/** The number of clusters between progress lines. */
 const PROGRESS_CLUSTERS = 50;
 const LARGE_SEEDS = [55, 111, 139, 208];
 
@@ -65,7 +65,7 @@ export function harmTable(outcomes: readonly TruthOutcome[]): string {
   return markdownTable(["kind", "reports", "spread", "incidents", "clusters", "worst seed"], rows);
 }
 
-/** The median, the 99 % quantile and the greatest time in seconds for each kind of change, in each set of clusters. */
+/** Tabulates the median, 99th percentile and maximum delay in seconds, for each kind of change and set of clusters. */
 export function delayTable(sets: Readonly<Record<string, readonly TruthOutcome[]>>): string {
   const rows = CHANGE_KINDS.map((kind) => [
     kind,

@@ -1,4 +1,4 @@
-/** Times `serf rollout -file` from the start of the command to its end, beside scp and another executable. */
+/** Times `serf rollout -file` from start to finish, and compares it with scp and another executable. */
 import { existing } from "../../../tests/lab/binaries.ts";
 import { TransferHosts } from "../../../tests/lab/transfer/transfer_hosts.ts";
 import { SSHD } from "../rollout_speed/ansible.ts";
@@ -17,7 +17,7 @@ interface Case {
   readonly isLimited: boolean;
 }
 
-/** The cases with a limit are last, because the links keep it. */
+/** The rate-limited cases come last, because the limit is never removed from the links. */
 const CASES: readonly Case[] = [
   { what: "100 MB, one host, no limit", megabytes: 100, targets: 1, isLimited: false },
   { what: "1 GB, one host, no limit", megabytes: 1_000, targets: 1, isLimited: false },
@@ -27,16 +27,16 @@ const CASES: readonly Case[] = [
 
 interface Sample {
   readonly seconds: number;
-  /** In sizes of the file. */
+  /** The amount that the sender uploaded, as a multiple of the file size. */
   readonly uploaded: number;
-  /** The highest growth of an agent's resident memory. */
+  /** The largest increase in any agent's resident memory. */
   readonly addedMib: number;
-  /** That of all agents together. */
+  /** The total CPU time of all agents. */
   readonly cpuSeconds: number;
   readonly suspicions: number;
 }
 
-/** @param other an executable to compare with. The rounds of both alternate. */
+/** @param other an executable to compare with. The two executables take turns. */
 export async function measureHosts(
   binary: string,
   other: string | undefined,

@@ -23,7 +23,7 @@ export async function startSshServers(hosts: TransferHosts): Promise<void> {
   }
 }
 
-/** One host after the other gets the file `copied`. */
+/** Copies the file to one host at a time, under the name `copied`. */
 export async function copyWithScp(hosts: TransferHosts, file: string, targets: number): Promise<void> {
   const options = "-q -F none -i user_key -o UserKnownHostsFile=known_hosts";
   for (let host = 1; host <= targets; host++) {

@@ -32,9 +32,7 @@ export interface MeasuredPoint {
   readonly peer: Measured | undefined;
 }
 
-/**
- * A cost of an agent, such as its memory. It has a row in the table, and a diagram in the picture.
- */
+/** A cost of running an agent, such as memory. Each cost gets a table row and a chart. */
 export interface Cost {
   readonly title: string;
   readonly unit: string;

@@ -21,7 +21,7 @@ const SETTLE_MS_MAX = 720_000;
 /**
  * The time between an agent's last broadcast and its measurement. In this time, it collects the garbage of the
  * broadcasts: at the request of lib/daemon/idle_collector.ts, and again if V8 decides to shrink the heap. With 10 000
- * members, each collection takes about as much CPU time as a minute at rest.
+ * members, each collection takes about as much CPU time as a minute of idling.
  */
 const WARM_MS = 60_000;
 /**
@@ -30,8 +30,8 @@ const WARM_MS = 60_000;
 const PROBED_EVERY_MS = 1_000;
 const REST_MS = 6_000;
 /**
- * The number of periods in which the idle agent is measured. The result is the median of all periods, because a
- * push/pull can increase the costs in one period, and the collection of its garbage in the next.
+ * The number of periods over which the idle agent is measured. The median is used, because a push/pull can inflate one
+ * period, and the resulting garbage collection can inflate the next.
  */
 const RESTS = 5;
 const REQUESTS = 31;

@@ -1,6 +1,6 @@
 /**
- * Draws how the costs of an agent grow with its cluster, as an SVG picture for light and dark backgrounds. Each cost
- * has a diagram with two logarithmic axes.
+ * Plots how an agent's costs grow with cluster size, as an SVG image for light and dark backgrounds. Each cost gets a
+ * log-log chart.
  */
 import { type Box, lineAt, px, svgPage, textAt } from "../../../lib/sim/experiments/svg_axes.ts";
 import { type Cost, COSTS, type MeasuredPoint } from "./figures.ts";

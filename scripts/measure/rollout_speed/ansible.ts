@@ -1,4 +1,4 @@
-/** Hosts for Ansible. They are loopback addresses of one sshd, which ends with the namespaces of the script. */
+/** Sets up hosts for Ansible. Each is a loopback address of a single sshd, which dies with the script's namespaces. */
 import { equal } from "node:assert/strict";
 import { runCommand } from "../../../tests/lab/agents.ts";
 
@@ -34,16 +34,16 @@ async function startSshd(directory: string, hosts: readonly string[]): Promise<v
     `HostKey ${directory}/host_key`,
     `AuthorizedKeysFile ${directory}/user_key.pub`,
     "AuthenticationMethods publickey",
-    // Every user can write to the parent of the directory.
+    // Needed because the directory's parent is world-writable.
     "StrictModes no",
-    // The shell must not spend time in the start-up files of the real home.
+    // Keep the shell from spending time on the startup files in the real home directory.
     `SetEnv HOME=${directory}`,
   ];
   await Deno.mkdir("/run/sshd", { recursive: true });
   await run(directory, SSHD, "-f", "/dev/null", ...options.flatMap((option) => ["-o", option]));
 }
 
-/** @returns a function that runs the playbook on all hosts, with so many at a time. */
+/** @returns a function that runs the playbook on all hosts, `batch` hosts at a time. */
 export async function prepareAnsible(
   directory: string,
   hosts: readonly string[],

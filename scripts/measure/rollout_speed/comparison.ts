@@ -13,7 +13,10 @@ export interface Comparison {
 
 export type Sample = () => Promise<number>;
 
-/** Takes the samples in turns, and adds a row with their medians. @param samples ours comes first. */
+/**
+ * Calls each sampling function in turn, and adds a row with the medians.
+ * @param samples the sampling functions, ours first.
+ */
 export async function compare(
   { rounds, rows }: Comparison,
   what: string,

@@ -1,4 +1,7 @@
-/** Measures what must not suffer from deployments: the memory of an agent, the start of a command, and plain events. */
+/**
+ * Measures what deployment support must not make worse: agent memory, command startup time, and the cost of plain
+ * events.
+ */
 import {
   commandAt,
   eventually,

@@ -51,7 +51,7 @@ async function startCluster(
       "-observe=0",
       `-batch=${batch}`,
       "deploy",
-      // The same version again would be a repair, which the members need not record as a release.
+      // Use a new version each time. Repeating one would be a repair, which the members need not record as a release.
       `v${++version}`,
     );
     ok(output.includes(`Done: ${HOSTS} ok`), output);

@@ -1,5 +1,5 @@
 /**
- * The file with which the executable starts. It runs the script that has the command.
+ * The executable's entry point. It runs the script that implements the requested command.
  *
  * On Deno 2.9, `node:vm` and `node:zlib` make the runtime compile about 100 modules, which takes longer than a short
  * command. So only the engine, which needs these modules anyway, is compressed and has a code cache.
@@ -11,7 +11,7 @@ import { ENGINE_START, type ScriptName } from "../file_names.ts";
 declare const SCRIPT_OF_COMMAND: readonly [command: string, script: ScriptName][];
 
 function runPlain(script: ScriptName): void {
-  // Called in this way, `eval` runs the text as a script of its own.
+  // An indirect `eval` runs the source as a separate script.
   globalThis.eval(Deno.readTextFileSync(`${import.meta.dirname}/${script}.js`));
 }
 
