@@ -89,7 +89,7 @@ export class FileError extends Error {
   }
 }
 
-/** The snapshot file could not be opened, read or written. Other files cause other errors. */
+/** A state file, such as the snapshot or the keyring, could not be opened, read or written. */
 export class StorageError extends Error {
   override readonly name = "StorageError";
   /** The user ID of the file's owner, if the file could not be opened because it belongs to another user. */
