@@ -56,6 +56,8 @@ const UNIX = 3;
  * The modification time of all files, fixed to keep archives reproducible. The zip format cannot store an earlier time.
  */
 const TIME = new Date(1980, 0, 1);
+/** Zip stores local time, but tar stores UTC. */
+const TAR_SECONDS = Date.UTC(1980, 0, 1) / 1000;
 
 export interface ReleaseFile {
   /** The path in the archive. */
@@ -186,7 +188,7 @@ function packTar(files: readonly ReleaseFile[]): Uint8Array {
 function tarHeader({ path, bytes, mode }: ReleaseFile): Uint8Array {
   const octal = (value: number, digits: number) => `${value.toString(8).padStart(digits, "0")}\0`;
   const numbers = octal(mode, 7) + octal(0, 7) + octal(0, 7) + octal(bytes.length, 11) +
-    octal(TIME.getTime() / 1000, 11);
+    octal(TAR_SECONDS, 11);
   const text = (checksum: string) =>
     `${path.padEnd(100, "\0")}${numbers}${checksum}0${"\0".repeat(100)}ustar\x0000`;
   // The checksum is the sum of all header bytes, with the checksum field itself filled with spaces.
