@@ -4,7 +4,7 @@
  *
  * Load the file even if the keyring has no 24-byte key yet, because any member can install one later.
  */
-import { gcm } from "npm:@noble/ciphers@2.4.0/aes.js";
+import { gcm } from "npm:@noble/ciphers@2.5.0/aes.js";
 import type { Aes192Gcm } from "./packet_cipher.ts";
 
 export const aes192Gcm: Aes192Gcm = {

@@ -105,7 +105,7 @@ const BANNED_EVERYWHERE: readonly (readonly [RegExp, string])[] = [
 
 /**
  * For each npm package, the files that may import it. They use the full specifier from deno.json, such as
- * `npm:re2js@2.10.0`, so that the program also runs without deno.json: `deno install --global` ignores that file.
+ * `npm:re2js@2.11.0`, so that the program also runs without deno.json: `deno install --global` ignores that file.
  */
 const PACKAGES: Readonly<Record<string, RegExp>> = {
   "@noble/ciphers": /^lib\/wire\/aes192\.ts$/,

@@ -9,7 +9,7 @@
  *
  * Plain literals bypass both the engine and these safeguards.
  */
-import type { RE2JS } from "npm:re2js@2.10.0";
+import type { RE2JS } from "npm:re2js@2.11.0";
 import { TimeShare, type WorkClock } from "../../base/time_share.ts";
 
 /**
@@ -62,7 +62,7 @@ export function isRe2Loaded(): boolean {
 }
 
 export async function loadRe2(): Promise<void> {
-  engine ??= (await import("npm:re2js@2.10.0")).RE2JS;
+  engine ??= (await import("npm:re2js@2.11.0")).RE2JS;
 }
 
 /** Limits the time that the agent spends on regular expressions. Members and RPC clients have different limits. */
