@@ -1,10 +1,13 @@
 # A tag such as v1.2.3 makes a release: the full tier of .ci/run passes, and each executable is built and tested on its own
 # system. If anything fails, there is no release. .ci/run checks this file with actionlint only, because it has no macOS,
 # no Windows and none of GitHub's services.
+#
+# A manual run is a rehearsal: it builds and tests everything, and publishes nothing.
 name: release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 permissions:
   contents: read
 env:
@@ -13,10 +16,33 @@ defaults:
   run:
     shell: bash
 jobs:
+  notes:
+    runs-on: ubuntu-24.04
+    outputs:
+      version: ${{ steps.version.outputs.version }}
+    steps:
+      - uses: actions/checkout@v6
+      - id: version
+        run: echo "version=$(jq --raw-output .version deno.json)" >>"$GITHUB_OUTPUT"
+      - name: The tag is the version, and the changelog has its date
+        if: github.event_name == 'push'
+        run: |
+          grep -F "RELEASE = \"${GITHUB_REF_NAME#v}\"" lib/version.ts
+          grep "^## ${GITHUB_REF_NAME#v} - [0-9]" CHANGELOG.md
+      - name: Write the release notes, and show them in the run's summary
+        run: |
+          npx -y deno@2.9.6 run --allow-read scripts/build/release_notes.ts "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" |
+            tee notes.md >>"$GITHUB_STEP_SUMMARY"
+      - uses: actions/upload-artifact@v7
+        with:
+          name: notes
+          path: notes.md
   full:
     uses: ./.github/workflows/nightly.yml
   build:
+    needs: notes
     strategy:
+      fail-fast: false
       matrix:
         include:
           - { runner: ubuntu-24.04, target: x86_64-unknown-linux-gnu }
@@ -31,6 +57,7 @@ jobs:
     timeout-minutes: 90
     env:
       TARGET: ${{ matrix.target }}
+      VERSION: ${{ needs.notes.outputs.version }}
       DEBFULLNAME: ${{ vars.DEBFULLNAME || github.repository_owner }}
       DEBEMAIL: ${{ vars.DEBEMAIL || format('{0}@users.noreply.github.com', github.repository_owner) }}
     steps:
@@ -39,10 +66,6 @@ jobs:
         with:
           # The executables contain this runtime. To choose another one, set the repository variable.
           deno-version: ${{ vars.RELEASE_DENO_VERSION || '2.9.6' }}
-      - name: The tag is the version, and the changelog has its date
-        run: |
-          grep -F "RELEASE = \"${GITHUB_REF_NAME#v}\"" lib/version.ts
-          grep "^## ${GITHUB_REF_NAME#v} - [0-9]" CHANGELOG.md
       - if: runner.os == 'Linux'
         run: sudo apt-get update -qq && sudo apt-get install -y rpm
       - run: deno run --allow-all scripts/build/fetch_licenses.ts
@@ -83,7 +106,7 @@ jobs:
           cp "dist/targets/$TARGET/serf" dist/serf
           docker build --file=packaging/Dockerfile --tag="serf:$architecture" .
           docker run --rm "serf:$architecture" version
-          docker save "serf:$architecture" | gzip >"dist/release/serf_${GITHUB_REF_NAME#v}_image_$architecture.tar.gz"
+          docker save "serf:$architecture" | gzip >"dist/release/serf_${VERSION}_image_$architecture.tar.gz"
       - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}
@@ -136,7 +159,8 @@ jobs:
           path: dist/release/*.tar.gz
           if-no-files-found: error
   publish:
-    needs: [full, build, static]
+    if: github.event_name == 'push'
+    needs: [notes, full, build, static]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -148,7 +172,7 @@ jobs:
         with:
           path: files
           merge-multiple: true
-      - run: cd files && sha256sum -- * >SHA256SUMS
+      - run: mv files/notes.md . && cd files && sha256sum -- * >SHA256SUMS
       # Most of GitHub's plans have attestations only for public repositories.
       - uses: actions/attest-build-provenance@v4
         if: github.event.repository.visibility == 'public'
@@ -166,6 +190,6 @@ jobs:
           docker buildx imagetools create --tag="$image" "$image-amd64" "$image-arm64"
         env:
           GH_TOKEN: ${{ github.token }}
-      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes files/*
+      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --notes-file notes.md files/*
         env:
           GH_TOKEN: ${{ github.token }}

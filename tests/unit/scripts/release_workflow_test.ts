@@ -1,0 +1,35 @@
+import { parse } from "yaml";
+import { releaseNotes } from "../../../scripts/build/release_notes.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
+import { deepEqual, equal, ok, throws } from "../../support/assert.ts";
+
+Deno.test("the release page shows one version's notes, with absolute links", () => {
+  const changelog = `# Changelog
+## 2.0.0-rc1 - unreleased
+## 2.0.0 - 2030-01-01
+
+### New
+[a](docs/a.md#b), [c](#d), [e](https://example.org/e)
+
+## 1.0.0 - 2029-01-01
+Old`;
+  const tag = "https://example.com/o/r/blob/v2.0.0";
+  equal(
+    releaseNotes(changelog, "2.0.0", "https://example.com/o/r"),
+    `### New\n[a](${tag}/docs/a.md#b), [c](${tag}/CHANGELOG.md#d), [e](https://example.org/e)`,
+  );
+  for (const version of ["2.0.0-rc1", "2.0"]) throws(() => releaseNotes(changelog, version, ""), /No notes/);
+});
+
+Deno.test("a manual run of the release workflow runs every job except the one that can publish", () => {
+  const { on, permissions, jobs } = parse(Deno.readTextFileSync(`${ROOT}/.github/workflows/release.yml`));
+  const { publish, ...others } = jobs;
+  ok("workflow_dispatch" in on);
+  deepEqual(permissions, { contents: "read" });
+  equal(publish.if, "github.event_name == 'push'");
+  deepEqual(publish.needs, Object.keys(others));
+  for (const job of Object.values(others)) {
+    deepEqual([job.if, job.permissions], [undefined, undefined]);
+    if (job.strategy) equal(job.strategy["fail-fast"], false);
+  }
+});
