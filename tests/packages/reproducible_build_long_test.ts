@@ -1,7 +1,11 @@
 /** Two builds of one commit give the same executable. */
-import { equal, ok } from "../support/assert.ts";
-import { OURS, STATIC } from "../lab/binaries.ts";
+import { createHash } from "node:crypto";
+import { output, run } from "../../scripts/build/executable/run.ts";
+import { EXIT_UNREACHABLE } from "../../scripts/build/targets.ts";
+import { runtimeVersion } from "../../scripts/check/runtime_version.ts";
 import { ROOT } from "../../scripts/support/root.ts";
+import { OURS, STATIC } from "../lab/binaries.ts";
+import { equal, ok } from "../support/assert.ts";
 
 /** Files that a build creates. `.cache` is copied, so that the runtime is not downloaded again. */
 const BUILT = ["build", "dist"];
@@ -13,28 +17,42 @@ for (const [kind, { ours, flags }] of Object.entries(KINDS)) {
     `reproducible build: a ${kind} build in another folder, with a space in its path, gives the same executable`,
     { ignore: ours === undefined },
     async () => {
-      const directory = await Deno.makeTempDir({ prefix: "sp ace " });
-      try {
-        const sources = Array.from(Deno.readDirSync(ROOT), ({ name }) => name).filter((name) =>
-          !BUILT.includes(name)
-        );
-        await execute("cp", ["-r", ...sources, directory], ROOT);
-        await execute(Deno.execPath(), ["task", "--quiet", "build", "--strict", ...flags], directory);
-        const [first, second] = await Promise.all([ours, `${directory}/dist/serf`].map(sha256));
-        equal(second, first, `another build of this commit differs from ${ours}`);
-      } finally {
-        await Deno.remove(directory, { recursive: true });
+      const given = identify(ours);
+      const usual = await rebuild([Deno.execPath()], flags);
+      ok(usual, "Deno's runtime could not be downloaded");
+      const rebuilt = usual.runtime === given.runtime
+        ? usual
+        : await rebuild(["npx", "-y", `deno@${given.runtime}`], [...flags, "--no-fallback"]);
+      if (rebuilt) {
+        return equal(rebuilt.hash, given.hash, `another build of this commit differs from ${ours}`);
       }
+
+      equal((await rebuild([Deno.execPath()], flags))?.hash, usual.hash, "two builds of this commit differ");
+      // .ci/run repeats this line in its summary.
+      console.log(
+        `NOT VERIFIED: the ${kind} executable could not be rebuilt, because Deno's ${given.runtime} runtime ` +
+          "could not be downloaded. Two builds of the checkout were compared instead.",
+      );
     },
   );
 }
 
-async function execute(command: string, args: string[], cwd: string): Promise<void> {
-  const { success, stdout, stderr } = await new Deno.Command(command, { args, cwd, stdin: "null" }).output();
-  const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
-  ok(success, `${command} failed:\n${decode(stdout)}${decode(stderr)}`);
+/** Builds a copy of the checkout. @returns undefined if the runtime cannot be downloaded. */
+async function rebuild([deno, ...args]: string[], flags: string[]) {
+  const directory = await Deno.makeTempDir({ prefix: "sp ace " });
+  try {
+    const names = Array.from(Deno.readDirSync(ROOT), ({ name }) => name);
+    await output(ROOT, "cp", ["-r", ...names.filter((name) => !BUILT.includes(name)), directory]);
+    const { code, text } = await run(directory, deno, [...args, "task", "build", "--strict", ...flags]);
+    if (code === EXIT_UNREACHABLE) return undefined;
+    equal(code, 0, text);
+    return identify(`${directory}/dist/serf`);
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
 }
 
-async function sha256(file: string): Promise<string> {
-  return new Uint8Array(await crypto.subtle.digest("SHA-256", await Deno.readFile(file))).toString();
+function identify(file: string) {
+  const bytes = Deno.readFileSync(file);
+  return { runtime: runtimeVersion(bytes), hash: createHash("sha256").update(bytes).digest("hex") };
 }

@@ -30,6 +30,12 @@ const EVERY_RUN: readonly Difference[] = [
 
 const NUMBERS = "Numbers that change from one moment to the next.";
 
+const DENO_VERSION: Difference = [
+  "Two builds can contain different versions of Deno.",
+  /(?<=version"?(?: =|:) ?"?deno )\d+\.\d+\.\d+/,
+  "0.0.0",
+];
+
 /** Differences between two runs or builds of the same program. */
 export const RUNS: Differences = {
   commands: [
@@ -40,6 +46,7 @@ export const RUNS: Differences = {
       /^\S+\n(Agent Protocol: .*\n)(?:Commit: \S+\n)?$/,
       "<version>\n$1",
     ],
+    DENO_VERSION,
     ["A fresh key is random.", /^[A-Za-z0-9+/]{43}=\n$/, "<key>\n"],
     [NUMBERS, /((?:goroutines|[a-z]+_queue|[a-z]+_time|health_score)"?(?: =|:) "?)[0-9]+/g, "$1<n>"],
     ["Times of packets.", /rtt: [0-9.]+ ms/, "rtt: <n> ms"],
@@ -64,6 +71,7 @@ export const RUNS: Differences = {
     ],
   ],
   records: [
+    DENO_VERSION,
     ...EVERY_RUN,
     ["Each agent has an address of its own: as bytes, and as text.", /7f0015/g, "7f0014"],
     ["Each agent has an address of its own: as bytes, and as text.", /127\.0\.21\./g, "127.0.20."],
