@@ -1,6 +1,7 @@
 /** A cluster that runs an earlier release and an application replaces its own agents with the recipe of docs/maintenance.md, and goes back. */
 import { RELEASE } from "../../lib/version.ts";
-import { deepEqual, equal, match } from "../support/assert.ts";
+import { STATIC } from "../lab/binaries.ts";
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { pack, ROOT, WEB, WORKER } from "./app_hosts.ts";
 import { UPGRADE_HANDLER } from "./rollouts.ts";
@@ -17,7 +18,7 @@ const SERVED =
   "for page in index.html password; do busybox wget -qO- http://127.0.0.1:8080/$page; echo; done | xargs";
 
 /** Registers the test for one release. It takes five minutes, so a test file should cover no more than three. */
-export function testClusterUpgrade(released: string, { isSigned }: { isSigned: boolean }): void {
+export function testClusterUpgrade(released: string, { isSigned, triesStatic = false }): void {
   testServices(
     `a ${released} cluster is upgraded by a rollout and rolled back, and nothing is lost or runs again`,
     3,
@@ -31,6 +32,7 @@ export function testClusterUpgrade(released: string, { isSigned }: { isSigned: b
       await lb.run(installing("released.deb", "old"));
 
       await replaceAgents(hosts, installing("ours.deb", "new"), RELEASE);
+      if (triesStatic) await swapExecutable(hosts, shared);
       match(await lb.run("serf rollback -observe=0 shop"), /^Taking back v3/m);
       deepEqual(await served(), ["v2 two", "v2 two"]);
       await pack(lb, { Procfile: PROCFILE, "index.html": "v4" });
@@ -114,13 +116,40 @@ async function replaceAgents(
   command: string,
   version: string,
 ): Promise<void> {
+  await keepsState(hosts, version, async () => match(await hosts[0].run(command), /^Done: 3 ok$/m));
+}
+
+async function keepsState(
+  hosts: readonly BootedDebian[],
+  version: string,
+  change: () => Promise<unknown>,
+): Promise<void> {
   const before = await Promise.all(hosts.map(stateOf));
-  match(await hosts[0].run(command), /^Done: 3 ok$/m);
+  await change();
   for (const host of hosts) {
     await host.untilSucceeds(`serf status | grep -F '3 members: 3 alive. Versions: ${version} (3).'`);
     await host.untilSucceeds("serf services | xargs | grep -x 'shop-web 2 of 2 shop-worker 2 of 2'");
   }
   deepEqual(await Promise.all(hosts.map(stateOf)), before);
+}
+
+/** web1 switches to the static executable and back. */
+async function swapExecutable(hosts: readonly BootedDebian[], shared: string): Promise<void> {
+  ok(STATIC, "set SERF_STATIC to the result of 'deno task build --static'");
+  await Deno.copyFile(STATIC, `${shared}/static`);
+  const web1 = hosts[1];
+  await web1.run("cp /usr/bin/serf /root/dynamic");
+  for (const [file, loadsGlibc] of [["/shared/static", false], ["/root/dynamic", true]]) {
+    await keepsState(
+      hosts,
+      RELEASE,
+      () => web1.run(`install ${file} /usr/bin/serf && systemctl restart serf`),
+    );
+    equal(
+      (await web1.run("cat /proc/$(systemctl show -P MainPID serf)/maps")).includes("libc.so"),
+      loadsGlibc,
+    );
+  }
 }
 
 /** What the host knows of the application and of the retained values, and which processes run there. */

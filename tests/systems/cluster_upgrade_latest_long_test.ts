@@ -2,4 +2,4 @@
 import { RELEASES } from "../../scripts/check/released.ts";
 import { testClusterUpgrade } from "./cluster_upgrade.ts";
 
-testClusterUpgrade(Object.keys(RELEASES).at(-1), { isSigned: true });
+testClusterUpgrade(Object.keys(RELEASES).at(-1), { isSigned: true, triesStatic: true });
