@@ -89,7 +89,10 @@ testPairs("e2e: deleted state files", 217, {
     await second.signal("SIGTERM");
     deepEqual(await pair.sh("ls state"), []);
     const third = await pair.startAgent();
-    await pair.sh(`${OURS} leave -rpc-addr=${third.rpc}; rm -f state/snapshot*`);
+    // Pause the agent, unless it has already exited. A rename during `rm` may bring a file back (interfaces.md 5.2).
+    await pair.sh(`${OURS} leave -rpc-addr=${third.rpc}; kill -STOP ${third.pid} || true
+      while grep -qs '^State:.[RSD]' /proc/${third.pid}/task/*/status; do :; done
+      rm -f state/snapshot*; kill -CONT ${third.pid} || true`);
     await third.ended();
     deepEqual(await pair.sh("ls state | grep snapshot || true"), []);
   },

@@ -59,14 +59,18 @@ export class HostPair {
   }
 
   /**
-   * Runs the doctor. Ignores warnings, which a busy machine can cause.
+   * Runs the doctor. Ignores warnings, which a busy machine can cause. If the doctor says that its check was cut
+   * short, as after a stall of the agent, it runs again.
    * @param expected `CODE MEMBERS` of all errors, except for `optional`.
    */
   async finds(host: Host, expected: readonly string[], optional = ""): Promise<readonly Finding[]> {
-    const { findings }: Diagnosis = JSON.parse(await this.run(host, `${OURS} doctor -format=json || true`));
-    const errors = findings.filter(({ severity }) => severity === "error");
+    const diagnosis = await eventually("the doctor completes its check", LIMIT_MS, async () => {
+      const result: Diagnosis = JSON.parse(await this.run(host, `${OURS} doctor -format=json || true`));
+      return !result.isIncomplete && result;
+    });
+    const errors = diagnosis.findings.filter(({ severity }) => severity === "error");
     const found = errors.map(({ code, members }) => `${code} ${members}`);
-    deepEqual(found.filter((each) => each !== optional), expected, JSON.stringify(findings));
+    deepEqual(found.filter((each) => each !== optional), expected, JSON.stringify(diagnosis));
     return errors;
   }
 
