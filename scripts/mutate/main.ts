@@ -1,6 +1,6 @@
 /**
  * Mutation testing: makes small changes to the code, one at a time, and lists the changes that no test of
- * `deno task ok` notices. See "Test the tests" in CONTRIBUTING.md.
+ * `deno task ok` notices. See "Test the tests" in tests/README.md.
  *
  *     deno task mutate [--since COMMIT] [--tests PATH]... [--seconds N] [--jobs N] [FOLDER|FILE[:LINE[-LINE]]]...
  */
