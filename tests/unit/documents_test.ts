@@ -40,7 +40,8 @@ Deno.test("documents: every named file and task exists", async () => {
 Deno.test("documents: the maps of lib and tests have one row for each folder", () => {
   for (const top of ["lib", "tests"]) {
     const folders = [...Deno.readDirSync(`${ROOT}/${top}`)].filter(({ isDirectory }) => isDirectory);
-    const rows = Array.from(texts.get(`${top}/README.md`)!.matchAll(/^\| `(\w+)`/gm), ([, name]) => name);
+    const [map] = texts.get(`${top}/README.md`)!.split("\n## CI steps\n");
+    const rows = Array.from(map.matchAll(/^\| `(\w+)`/gm), ([, name]) => name);
     deepEqual(rows.sort(), folders.map(({ name }) => name).sort());
   }
 });
