@@ -44,8 +44,10 @@ export function agentArguments(description: string, files: Pick<Files, "readText
     ...words(withoutShellEscapes(own)).map(splitAssignment),
     ...assignments(environmentFiles),
   ]);
-  const [, command, ...args] = regroup(joined!, lastCommand(unitFiles)).flatMap((word) =>
-    expand(word, variables)
+  const lines = unitFiles.replace(/^[ \t]*[#;].*\n/gm, "").replace(/\\\r?\n/g, " ");
+  const hidden = variables.has(UNPRINTABLE) ? assignedNames(lines) : [];
+  const [, command, ...args] = regroup(joined!, lastCommand(lines)).flatMap((word) =>
+    expand(word, variables, hidden)
   );
   if (command !== "agent") throw new UnclearUnit("ExecStart does not run 'serf agent'");
   return args;
@@ -66,9 +68,15 @@ function splitAssignment(text: string): [name: string, value: string] {
   return [name!, value.join("=")];
 }
 
+/** Returns every name that the unit's `Environment` lines may set. */
+function assignedNames(lines: string): string[] {
+  return [...lines.matchAll(/^[ \t]*Environment[ \t]*=(.*)/gm)].flatMap(([, text]) =>
+    text!.match(/\b\w+(?==)/g) ?? []
+  );
+}
+
 /** Returns the `ExecStart` line that is in effect, as it is written in the unit or a drop-in. */
-function lastCommand(unitFiles: string): string {
-  const lines = unitFiles.replace(/^[ \t]*[#;].*\n/gm, "").replace(/\\\r?\n/g, " ");
+function lastCommand(lines: string): string {
   const command = [...lines.matchAll(/^[ \t]*ExecStart[ \t]*=[ \t]*(.*)/gm)].at(-1)?.[1] ?? "";
   // These prefixes change the user, or the meaning of the words.
   if (/^-?[@:+!|]/.test(command)) throw new UnclearUnit("ExecStart has a special prefix");
@@ -89,12 +97,12 @@ function regroup(joined: string, written: string): string[] {
 }
 
 /** `$NAME` as a whole word becomes any number of arguments. `${NAME}` is replaced within its word. */
-function expand(word: string, variables: ReadonlyMap<string, string>): string[] {
+function expand(word: string, variables: ReadonlyMap<string, string>, hidden: readonly string[]): string[] {
   const valueOf = (name: string) => {
     const value = variables.get(name);
-    if (value === undefined && variables.has(UNPRINTABLE)) {
+    if (value === undefined && hidden.includes(name)) {
       throw new UnclearUnit(
-        `ExecStart uses $${name}, and systemctl does not show all of the unit's variables`,
+        `ExecStart uses $${name}, and systemctl does not show its value`,
       );
     }
     // `$OPTIONS` is often unset on purpose. For `${NAME}`, an `ExecStartPre` command may yet write the environment file.

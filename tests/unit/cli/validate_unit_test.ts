@@ -169,7 +169,11 @@ Deno.test("validate says so, and checks the given files, if it cannot tell what 
     [{ shown: `${shown} a b`, written: `ExecStart=${shown} a\\sb` }, "ambiguous"],
     [{ shown: `${shown} -snapshot=\${STATE_DIRECTORY}/s` }, "uses $STATE_DIRECTORY"],
     [{ shown: `${shown} -advertise=\${IP}:7946` }, "uses $IP"],
-    [{ shown: `${shown} $OPTIONS`, properties: "Environment=A=1 [unprintable]" }, "uses $OPTIONS, and"],
+    [{
+      shown: `${shown} $OPTIONS`,
+      properties: "Environment=A=1 [unprintable]",
+      written: `Environment=A=1 \\\n "OPTIONS=-tag a=b"\nExecStart=${shown} $OPTIONS`,
+    }, "uses $OPTIONS, and"],
     [{ shown: `${shown} -config-file=/run/generated.json` }, "/run/generated.json does not exist"],
     [{ shown: `${shown} -keyring-file=/tmp/keys` }, "/tmp/keys does not exist"],
     [{ shown, properties: "AmbientCapabilities=cap_chown cap_dac_override" }, "sets AmbientCapabilities."],
@@ -198,4 +202,7 @@ Deno.test("a variable that systemctl cannot print does not matter if ExecStart u
   const unit = { properties: "Environment=[unprintable] A=a", inherited: "B=b\n", environmentFiles: "C=\n" };
   deepEqual(argumentsOf("-rejoin $A ${B} $C", unit), ["-rejoin", "a", "b"]);
   deepEqual(argumentsOf("$UNSET", { properties: 'Environment="A=is [unprintable]"' }), []);
+  const written =
+    '#Environment="UNSET=a b"\nEnvironment="NOT_UNSET=a b"\nExecStart=/usr/bin/serf agent $UNSET';
+  deepEqual(argumentsOf("$UNSET", { ...unit, written }), []);
 });
