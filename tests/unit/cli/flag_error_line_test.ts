@@ -32,6 +32,9 @@ Deno.test("HashiCorp's commands still print their help, and so do other mistakes
     "members -zzz": "flag provided but not defined: -zzz\n",
     "event a b -zzz": "",
     "rollout": "",
+    "rollout run ls -la": "",
+    "rollout run rm -rf": "",
+    "rollout run mysql -ps3cret": "",
     "rollout -h=1": "",
     "rollout -- deploy v1 -zzz": "",
   };
