@@ -6,7 +6,9 @@ import { SIGNATURE_FILE } from "../../base/signature_name.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
 import type { Outcome } from "../../deploy/model/outcome.ts";
+import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
+import { identityOf, meantBy } from "../../deploy/model/version_identity.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { leadUploadedRollout, type Request } from "../deploy/lead_rollout.ts";
@@ -57,17 +59,33 @@ export function rollOutChanges(
     if (!run.isRetained) ui.err(notRetainedText(name, run));
     const request = { ...base, autoRollback: true, retain: run.isRetained };
     await upload(client, request, bytes);
+    const closingNote = closingNoteFor.bind(undefined, name, run);
     return await leadUploadedRollout({ ...context, reword: withRestartHints, closingNote }, client, request);
   });
 }
 
 /** After a failed rollback there is no note, so that the advice on finishing it remains the last line. */
-function closingNote({ hasFailure, notStarted }: Outcome, back: Outcome | undefined): string | undefined {
+function closingNoteFor(
+  name: string,
+  edited: RunGroup,
+  { hasFailure, notStarted }: Outcome,
+  back?: Outcome,
+  plan?: RolloutPlan,
+): string | undefined {
   if (!hasFailure && notStarted.length === 0) {
     return "Note: other copies of .env are now outdated, and sending one would undo this change. " +
       "In your next rollout, use -keep-files instead of -file=.env";
   }
   if (back === undefined || back.exitCode === 1) return undefined;
+  // If the edited version had never worked, the rollback goes further back.
+  const target = plan?.wayBack;
+  if (
+    target === undefined || target.others?.length ||
+    meantBy(target.to.version, [identityOf(edited)]).length === 0
+  ) {
+    return "The change failed, and the rollback target was an earlier version, with its own variables. " +
+      `Before you try again, run: serf deployed ${name}`;
+  }
   const where = back.exitCode === 0 ? "" : " on the reachable hosts";
   return `The change failed and was undone${where}. Fix the error above, and try again`;
 }

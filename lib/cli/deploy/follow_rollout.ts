@@ -31,8 +31,8 @@ export interface Followed {
 export interface RolloutContext extends CommandContext {
   /** Lets a command with fewer flags than `serf rollout` adapt the leader's hints. */
   readonly reword?: (progress: RolloutProgress) => RolloutProgress;
-  /** Returns the command's last line, if it has its own. @param back the outcome of the automatic rollback. */
-  readonly closingNote?: (outcome: Outcome, back: Outcome | undefined) => string | undefined;
+  /** Returns the command's last line, if it has its own. `back` and `plan` belong to the automatic rollback. */
+  readonly closingNote?: (outcome: Outcome, back?: Outcome, plan?: RolloutPlan) => string | undefined;
 }
 
 export class RolloutFollower {

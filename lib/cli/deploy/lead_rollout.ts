@@ -142,7 +142,7 @@ async function run(
     if (backOutcome?.exitCode !== 1 || hasOnlyBadValue) {
       await warnOfOtherValue(context, request, back?.plan ?? plan, exitCode, follower);
     }
-    const note = context.closingNote?.(outcome, backOutcome);
+    const note = context.closingNote?.(outcome, backOutcome, back?.plan);
     if (note !== undefined) ui.err(`${note}\n`);
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);

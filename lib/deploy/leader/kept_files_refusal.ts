@@ -8,7 +8,7 @@ import { selectionFlags } from "../model/advised_command.ts";
 import type { KnownRelease } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { identityOf } from "../model/version_identity.ts";
-import { checkRoutes } from "../rollback/guard.ts";
+import { checkDestinations, checkRoutes } from "../rollback/guard.ts";
 import { concerning, type DeploymentHistory, quoted, releasesOf } from "../rollback/history.ts";
 import { failureText, reasonsToAvoid, rollbacksOf } from "../rollback/outcomes.ts";
 import { routesOf } from "../rollback/routes.ts";
@@ -66,7 +66,7 @@ function unfinishedReleaseAdvice(
   const rollback = rollbackCommand(settings.name, selectionFlags(settings));
   return [
     `${quoted(version)} ${failureText(failures)}`,
-    ...canFinish ? ["To finish that change, roll it out again"] : [],
+    ...canFinish ? ["To finish that change, repeat the command that started it"] : [],
     ...canUndo ? [`To restore the old files, including secrets, run \`${rollback}\``] : [],
   ];
 }
@@ -80,7 +80,9 @@ function isCause(release: KnownRelease, { base, files, sets }: Conflict): boolea
 function acceptsRollback(history: DeploymentHistory): boolean {
   return attempt(() => {
     const mark = markLastRelease(history);
-    checkRoutes(history, mark, routesOf(history, mark), false);
+    const routes = routesOf(history, mark);
+    checkRoutes(history, mark, routes, false);
+    checkDestinations(history, mark, routes, [], false);
     return true;
   }) ?? false;
 }

@@ -90,6 +90,19 @@ Deno.test("app env does not claim to have undone a change if the rollback fails"
   ok(!/undone|outdated/.test(output), output);
 });
 
+Deno.test("app env says so if its rollback undoes more than the change", async () => {
+  const { world, fleet, hosts, change } = await start("-file=.env", "-retain");
+  world.release("v2", { crashMs: 0 });
+  await fleet.leave(hosts[1]);
+  await fleet.attempt("v2", fleet.file("v2"), "-file=.env=other");
+  await fleet.finish(world.type(fleet.lb, "force-leave -prune w2"));
+  match(
+    await change(1, { B: "2" }),
+    /\nThe change failed, and the rollback target was an earlier version.*\n$/,
+  );
+  equal(envOf(hosts[0]), "A=.env\n");
+});
+
 Deno.test("app env adds its last line even if a host is down", async () => {
   const { world, hosts, change } = await start("-file=.env", "-retain");
   hosts[1].killAgent();

@@ -278,6 +278,7 @@ const ADVICE = [
   ["a rotation did not build on the last host", `nobuild b; ${ROTATION}; fix b`, NEXT, [ROTATION, ROLLBACK]],
   ["a host joined after a failed rotation", `${ROTATION} fail=a; join c`, NEXT, [ROTATION, ROLLBACK]],
   ["a live and a down host block it", `join c; ${ROTATION} fail=b; down a`, NEXT, [ROTATION, ROLLBACK]],
+  ["two rotations failed", `join c; v1 R K env=e1b fail=c; ${ROTATION} fail=a`, NEXT, [ROTATION]],
   ["a rotation was stopped", `${ROTATION} stop=1`, NEXT, [ROTATION]],
   ["a canary failed and was shut down", "v2 K app=2 @b fail=b; down b", ROTATION, [ROLLBACK, PRUNE]],
   ["a canary died", "v2 K app=2 @b die=b", ROTATION, [ROLLBACK, PRUNE]],
@@ -296,7 +297,7 @@ for (const [situation, sequence, refused, expected] of ADVICE) {
     const text = (await refuse()).act.output.at(-1);
     const commands = Array.from(text.matchAll(/`serf (.*?)`/g), ([, command]) => command);
     match(text, /\. Add -file=\w+, or select only hosts/);
-    deepEqual([...text.includes("roll it out again") ? [ROTATION] : [], ...commands], expected, text);
+    deepEqual([...text.includes("repeat the command") ? [ROTATION] : [], ...commands], expected, text);
     equal(text.includes("the old files, including secrets"), text.includes("serf rollback"));
     for (const advice of expected) {
       const { player } = await refuse();
