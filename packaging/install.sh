@@ -94,12 +94,17 @@ choose_executable() {
   [ "${systemd:-0}" -ge 244 ] || executable_only=yes
 }
 
-# FLAGS OF serf init. Without the service's user, `serf init` needs a directory to set up.
+# FLAGS OF serf init. Without an existing service, `serf init` needs a directory to set up.
 check_init_flags() {
-  if [ $# = 0 ] || [ -z "$executable_only" ] || grep -qs ^_serf: /etc/passwd; then return; fi
+  if [ $# = 0 ] || [ -z "$executable_only" ]; then return; fi
+  if grep -qs ^_serf: /etc/passwd && has_unit serf.service; then return; fi
   while [ $# -gt 0 ]; do
     case ${1#-} in
-    dir=?* | -dir=?* | print | -print | h | help | -help) return ;;
+    dir=?* | -dir=?* | h | help | -help) return ;;
+    print | -print)
+      [ -z "$present" ] || return 0
+      fail "Nothing was installed: this host has no join secret to print. Remove -print"
+      ;;
     dir | -dir) [ -z "${2-}" ] || return 0 ;;
     esac
     shift
@@ -117,7 +122,7 @@ confirm_replacement() {
   case $present_version in [1-9]*) return ;; esac
   if [ -z "$present" ] || [ -n "$may_replace" ]; then return; fi
   # It may be our dynamic executable.
-  if [ -n "$static" ] && [ -z "$present_version" ]; then fail "$present does not run on this host. Add --replace to replace it"; fi
+  if [ -n "$static" ] && [ -z "$present_version" ]; then fail "$present does not run on this host. Remove it, or add --replace"; fi
   has_terminal || fail "$present is HashiCorp's Serf. Read upgrade.md, and add --replace to replace it"
   if [ -n "$executable_only" ]; then question="Replace it?"; else question="Replace it, and restart its agent?"; fi
   printf "%s is HashiCorp's Serf. %s [y/N] " "$present" "$question" >/dev/tty
@@ -208,7 +213,7 @@ install_rpm() {
 
 install_archive() {
   if [ -n "$static" ] && [ -e "${present:-$serf}" ] && is_in_package "${present:-$serf}"; then
-    fail "${present:-$serf} belongs to a package, so it was not replaced. Remove the package, then rerun this command"
+    fail "${present:-$serf} belongs to a package, so the static executable cannot replace it. Remove the package, then rerun this command"
   fi
   folder=serf_${version}_${system}_$processor${static:+_static}
   fetch "$folder.tar.gz"
@@ -219,7 +224,8 @@ install_archive() {
     serf=$present
   elif [ "$system" = darwin ]; then
     serf=/usr/local/bin/serf
-  elif [ ! -w /usr/bin ]; then
+  elif [ ! -w /usr/bin ] || { [ -n "$static" ] && ! touch /usr/bin 2>/dev/null; }; then
+    # BusyBox's -w test does not notice a read-only file system.
     serf=/opt/bin/serf
   fi
   mkdir -p "${serf%/*}"

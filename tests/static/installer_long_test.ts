@@ -58,6 +58,8 @@ testInstaller("without systemd, install.sh asks for -dir before it installs anyt
   for (const flags of ["-access=group", "-dir=", "-dir ''", "-dir", "-join=/secret"]) {
     await expect(`${INSTALL} ${flags}`, 1, /^serf: Nothing was installed: .* Add -dir=\/etc\/serf\n$/);
   }
+  await expect(`${INSTALL} -print`, 1, /^serf: Nothing was installed: .* Remove -print\n$/);
+  await expect(`echo _serf:x:9:9::/: >/etc/passwd; ${INSTALL} -node=a; rm /etc/passwd`, 0, /Add -dir/);
   await expect("ls /usr/bin", 0, /^$/);
   await expect(
     `${INSTALL} -access=group -dir=/etc/serf`,
@@ -87,7 +89,11 @@ testInstaller(
   async (expect, root) => {
     const serf = `${root.path}/usr/bin/serf`;
     await Deno.copyFile(OURS!, serf);
-    await expect(INSTALL, 1, /^serf: \/usr\/bin\/serf does not run on this host\. Add --replace/);
+    await expect(
+      INSTALL,
+      1,
+      /^serf: \/usr\/bin\/serf does not run on this host\. Remove it, or add --replace/,
+    );
     for (const manager of ["apk", "dpkg-query", "pacman"]) {
       await root.write(`/usr/bin/${manager}`, "#!/bin/sh\necho /usr/bin/serf is owned by serf-0.9.4");
       await expect(`${INSTALL} --replace`, 1, /^serf: \S+ belongs to a package, .* Remove the package/);
@@ -98,6 +104,11 @@ testInstaller(
     ok(isStatic(serf));
   },
 );
+
+testInstaller("with BusyBox and a read-only /usr, install.sh uses /opt/bin", async (expect) => {
+  const readOnly = "mount --bind /usr /usr && mount -o remount,ro,bind /usr";
+  await expect(`${readOnly} && ${INSTALL} && /opt/bin/serf version`, 0, /run: \/opt\/bin\/serf agent/);
+});
 
 testInstaller("install.sh says so if a release has no static archive", async (expect) => {
   await expect(
