@@ -12,6 +12,8 @@ FROM debian:12-slim
 RUN apt-get update && apt-get install -y --no-install-recommends tini && rm -rf /var/lib/apt/lists/* \
   && mkdir /etc/serf /var/lib/serf
 COPY dist/serf /usr/local/bin/
+# If this fails, dist/serf may be the script that `deno task start` can create. Run `deno task build`.
+RUN /usr/local/bin/serf version
 COPY LICENSE packaging/THIRD_PARTY_LICENSES* /usr/share/doc/serf/
 EXPOSE 7946/tcp 7946/udp
 # The container ends with the agent. With this variable, the agent first waits for its running handlers.

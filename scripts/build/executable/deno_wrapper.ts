@@ -3,7 +3,6 @@
  * tests of the executable work even if the runtime for `deno compile` cannot be downloaded.
  */
 import { existsSync } from "node:fs";
-import { rm } from "node:fs/promises";
 import { basename } from "node:path";
 import { optionsOf, type Program } from "./compile.ts";
 
@@ -40,14 +39,16 @@ export async function isWrapperIntact(file: string): Promise<boolean> {
   return existsSync(deno) && (await Deno.readTextFile(file)).includes(quoted(deno));
 }
 
-/** Removes `file` and its directory if it is such a script, which `deno compile` would refuse to overwrite. */
+/**
+ * Removes `file` if it is such a script, which `deno compile` would refuse to overwrite. Its directory stays, because a
+ * running program may still need it.
+ */
 export async function removeDenoWrapper(file: string): Promise<void> {
   if (!existsSync(file)) return;
   using opened = await Deno.open(file);
   const start = new Uint8Array(SCRIPT_START.length);
   await opened.read(start);
-  if (new TextDecoder().decode(start) !== SCRIPT_START) return;
-  for (const path of [`${file}.files`, file]) await rm(path, { recursive: true, force: true });
+  if (new TextDecoder().decode(start) === SCRIPT_START) await Deno.remove(file);
 }
 
 function quoted(word: string): string {

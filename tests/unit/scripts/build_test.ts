@@ -100,6 +100,7 @@ Deno.test("--if-needed reuses only the requested kind of build, and never a scri
     deepEqual(Array.from(Deno.readDirSync(`${folder}/new`), ({ name }) => name).sort(), [
       ".serf-build.json",
       "mine",
+      "serf.files",
     ]);
   }));
 
