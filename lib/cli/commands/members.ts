@@ -21,7 +21,8 @@ export default defineCommand({
       "name",
       "text",
       "=<regexp>",
-      "List only members whose entire name matches this regular expression.",
+      "List only members whose name matches this regular expression. The command adds '^' before the " +
+        "expression and '$' after it, so put alternatives in parentheses, as in '(web1|web2)'.",
     ),
     flag(
       "role",
@@ -33,15 +34,15 @@ export default defineCommand({
       "status",
       "text",
       "=<regexp>",
-      "List only members whose entire status matches this regular expression. The possible statuses are " +
-        "alive, leaving, left and failed.",
+      "List only members whose status matches this regular expression, which is anchored as for '-name'. " +
+        "The possible statuses are alive, leaving, left and failed.",
     ),
     flag(
       "tag",
       "list",
       " <key>=<regexp>",
-      "List only members whose entire tag value matches this regular expression. May be repeated, in which " +
-        "case all the tags must match.",
+      "List only members whose tag value matches this regular expression, which is anchored as for " +
+        "'-name'. May be repeated, in which case all the tags must match.",
     ),
     ...RPC_FLAGS,
   ],

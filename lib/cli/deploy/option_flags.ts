@@ -22,7 +22,8 @@ export function optionFlags(direction: "forward" | "back"): FlagSpec[] {
       "tag",
       "list",
       " key=regexp",
-      "Select only members with a matching tag, as in 'serf query'. May be repeated.",
+      "Select only members whose tag value contains a match for this regular expression, as in " +
+        "'serf query'. 'zone=a' also matches 'zone=ab', so write 'zone=^a$' for an exact match. May be repeated.",
     ),
   ];
 }

@@ -17,6 +17,9 @@ Flags start with one or two dashes. Give a flag's value after an equals sign or 
 const AGENT_FLAGS =
   "For all the `serf agent` flags and config file options, see [Configuration](configuration.md).";
 
+/** Commands that borrow many flags from another command. These flags are described only under that command. */
+const BORROWS_FROM: Readonly<Record<string, string>> = { rollback: "rollout", handlers: "agent" };
+
 /** @returns the text of docs/commands.md. */
 export function commandsPage(commands: readonly CommandDoc[]): string {
   const shared = sharedFlags(commands);
@@ -25,7 +28,7 @@ export function commandsPage(commands: readonly CommandDoc[]): string {
     docs: names.map((name) => commands.find(({ spec }) => spec.name === name)!),
   }));
   const overview = groups.flatMap(({ docs }) => docs).map(({ spec: { name }, synopsis }) =>
-    [`[\`serf ${name}\`](#serf-${name})`, markdown(synopsis)] as const
+    [commandLink(name), markdown(synopsis)] as const
   );
   return [
     `<!-- ${GENERATED} -->`,
@@ -34,7 +37,9 @@ export function commandsPage(commands: readonly CommandDoc[]): string {
     "## Shared flags",
     "Many commands accept these flags. Each command's section lists the ones that it supports.",
     flagTable(shared),
-    ...groups.flatMap(({ title, docs }) => [`## ${title}`, ...docs.flatMap((doc) => section(doc, shared))]),
+    ...groups.flatMap((
+      { title, docs },
+    ) => [`## ${title}`, ...docs.flatMap((doc) => section(doc, shared, commands))]),
   ].join("\n\n") + "\n";
 }
 
@@ -51,7 +56,11 @@ function sharedFlags(commands: readonly CommandDoc[]): FlagSpec[] {
 }
 
 /** @returns the paragraphs about one command. */
-function section({ synopsis, spec }: CommandDoc, shared: readonly FlagSpec[]): string[] {
+function section(
+  { synopsis, spec }: CommandDoc,
+  shared: readonly FlagSpec[],
+  commands: readonly CommandDoc[],
+): string[] {
   const head = [
     `### serf ${spec.name}`,
     `Usage: \`${`serf ${spec.name} ${spec.args}`.trimEnd()}\``,
@@ -59,13 +68,24 @@ function section({ synopsis, spec }: CommandDoc, shared: readonly FlagSpec[]): s
   ];
   if (spec.name === "agent") return [...head, AGENT_FLAGS];
   const common = spec.flags.filter((flag) => shared.some((other) => isSame(flag, other)));
-  const own = spec.flags.filter((flag) => !common.includes(flag));
-  const names = common.map(({ name }) => `\`-${name}\``).join(", ");
+  const lender = commands.find((doc) => doc.spec.name === BORROWS_FROM[spec.name])?.spec;
+  const rest = spec.flags.filter((flag) => !common.includes(flag));
+  const borrowed = rest.filter((flag) => lender?.flags.some((other) => isSame(flag, other)));
+  const own = rest.filter((flag) => !borrowed.includes(flag));
   return [
     ...head,
     ...own.length > 0 ? [flagTable(own)] : [],
-    ...common.length > 0 ? [`[Shared flags](#shared-flags): ${names}.`] : [],
+    ...lender ? [`Flags shared with ${commandLink(lender.name)}: ${flagNames(borrowed)}.`] : [],
+    ...common.length > 0 ? [`[Shared flags](#shared-flags): ${flagNames(common)}.`] : [],
   ];
+}
+
+function commandLink(name: string): string {
+  return `[\`serf ${name}\`](#serf-${name})`;
+}
+
+function flagNames(flags: readonly FlagSpec[]): string {
+  return flags.map(({ name }) => `\`-${name}\``).join(", ");
 }
 
 function flagTable(flags: readonly FlagSpec[]): string {
