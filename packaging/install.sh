@@ -123,7 +123,7 @@ confirm_replacement() {
   if [ -z "$present" ] || [ -n "$may_replace" ]; then return; fi
   # It may be our dynamic executable.
   if [ -n "$static" ] && [ -z "$present_version" ]; then fail "$present does not run on this host. Remove it, or add --replace"; fi
-  has_terminal || fail "$present is HashiCorp's Serf. Read upgrade.md, and add --replace to replace it"
+  has_terminal || fail "$present is HashiCorp's Serf. Read switch.md, and add --replace to replace it"
   if [ -n "$executable_only" ]; then question="Replace it?"; else question="Replace it, and restart its agent?"; fi
   printf "%s is HashiCorp's Serf. %s [y/N] " "$present" "$question" >/dev/tty
   read -r answer </dev/tty || answer=

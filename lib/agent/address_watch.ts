@@ -1,6 +1,6 @@
 /**
  * Switches the agent to a new IP address if the advertised address disappears, for example when a DHCP lease expires.
- * Switches back when the cluster's network returns. See interfaces.md 2.5.
+ * Switches back when the cluster's network returns. See network.md.
  */
 import { Address, parseIp, sameIp, toV4Mapped } from "../base/address.ts";
 import { attempt } from "../base/attempt.ts";

@@ -1,4 +1,4 @@
-/** Coalesces and logs Serf's events, and passes them to handlers and streams. See handlers.md. */
+/** Coalesces and logs Serf's events, and passes them to handlers and streams. See event-rules.md. */
 import { bytesEqual, NO_BYTES } from "../base/bytes.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";

@@ -1,4 +1,4 @@
-/** Answers DNS queries using the records in a zone. See docs/discovery.md for the lookup rules. */
+/** Answers DNS queries using the records in a zone. See docs/reference/dns.md for the lookup rules. */
 import { WireError } from "../base/errors.ts";
 import { expand, type Host } from "./names.ts";
 import {

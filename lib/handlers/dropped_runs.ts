@@ -1,4 +1,4 @@
-/** Counts and logs the events that were dropped before their handler could run. See handlers.md. */
+/** Counts and logs the events that were dropped before their handler could run. See event-rules.md. */
 import type { MetricsSink } from "../base/metrics.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";

@@ -1,4 +1,4 @@
-/** Saves queued user events to disk, so that their handlers still run after a restart. See handlers.md. */
+/** Saves queued user events to disk, so that their handlers still run after a restart. See event-rules.md. */
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";

@@ -1,4 +1,4 @@
-/** Builds the environment variables and standard input for a handler script. See handlers.md. */
+/** Builds the environment variables and standard input for a handler script. See event-rules.md. */
 import { ipText } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { encodeText } from "../base/byte_text.ts";

@@ -1,4 +1,4 @@
-/** Runs one script for one event. See handlers.md. */
+/** Runs one script for one event. See event-rules.md. */
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import { errorText } from "../base/error_text.ts";

@@ -1,5 +1,5 @@
 /**
- * Evaluates service health for `serf status`, `serf services`, `serf doctor` and the dashboard (see checks.md). The
+ * Evaluates service health for `serf status`, `serf services`, `serf doctor` and the dashboard (see check-rules.md). The
  * overall status cannot be green if:
  * - a service instance is failing, or
  * - a host's latest attempt to install a retained version (one deployed with `-retain`) failed.

@@ -1,7 +1,7 @@
 /**
  * Measures how an agent's costs grow with the size of its cluster, for our agent and for HashiCorp's agent. Only the
  * measured agents are real. A thread answers pings in place of all other members. Prints the table of
- * docs/performance.md.
+ * docs/large-clusters.md.
  *
  * ```
  * deno run --allow-all scripts/measure/growth.ts [--against PATH|NAME] [--sizes N,...] [--collect FILE] [--svg FILE]

@@ -1,5 +1,5 @@
 /**
- * Measures "Events in larger clusters" in docs/performance.md, in the simulator. Each figure is the median over the
+ * Measures "Event latency and traffic" in docs/large-clusters.md, in the simulator. Each figure is the median over the
  * seeds.
  *
  *     deno run -A scripts/measure/spread.ts [--against SOURCES] [--sizes 32,33,100] [--seeds 10] [--only TEXT]

@@ -101,7 +101,8 @@ async function faultOf(block: CodeBlock, sandbox: Sandbox): Promise<string | und
   const running = RUNNING.find(([command]) => command.test(text));
   if (running !== undefined) {
     const child = sandbox.run(withPidFile(text));
-    return await child.until(running[1], LIMIT_MS) ? undefined : `it ended:\n${child.stdout}`;
+    if (!await child.until(running[1], LIMIT_MS)) return `it ended:\n${child.stdout}`;
+    return output === undefined || prints(child.stdout, output) ? undefined : `it printed:\n${child.stdout}`;
   }
   let fault: string | undefined;
   return await eventually("the block prints its output", LIMIT_MS, async () => {

@@ -1,4 +1,4 @@
-/** The recipe of docs/handlers.md for a job on one host of several. */
+/** The recipe of docs/handler-recipes.md for a job on one host of several. */
 import { OURS } from "../lab/binaries.ts";
 import { equal, ok } from "../support/assert.ts";
 import { quoted } from "../support/bridged_hosts.ts";
@@ -9,7 +9,7 @@ Deno.test({
   name: "e2e: the same crontab on three hosts runs a job once, even after the first host has left",
   ignore: OURS === undefined || !CAN_SANDBOX,
   fn: async () => {
-    const { text } = codeBlocks(await readDocument("docs/handlers.md")).find(({ text }) =>
+    const { text } = codeBlocks(await readDocument("docs/handler-recipes.md")).find(({ text }) =>
       text.startsWith("first=")
     )!;
     await using sandbox = await Sandbox.create(OURS!);

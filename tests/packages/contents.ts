@@ -2,7 +2,7 @@
 import { deepEqual, ok } from "../support/assert.ts";
 import { run } from "./project.ts";
 
-/** Catches only accidents, such as bundling a large dependency. docs/install.md has the actual size. */
+/** Catches only accidents, such as bundling a large dependency. docs/install-by-hand.md has the actual size. */
 const ARCHIVE_BYTES_MAX = 1_500_000;
 
 /** The bundler's numbered chunks and the library's type declarations, whose names follow the source code. */

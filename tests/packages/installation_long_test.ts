@@ -44,7 +44,7 @@ async function agentWorks(
 
 Deno.test("npm installs the package from a git URL, and SIGUSR1 prints metrics and opens no debugger", () =>
   inFolder(async (prefix) => {
-    await shell(prefix, await documentedInstall("docs/install.md"), { npm_config_prefix: prefix });
+    await shell(prefix, await documentedInstall("docs/install-by-hand.md"), { npm_config_prefix: prefix });
     await Deno.stat(`${prefix}/share/man/man1/serf.1`);
     await agentWorks(`${prefix}/bin/serf`, "127.20.71.1", async (agent) => {
       await dumpMetrics(agent);

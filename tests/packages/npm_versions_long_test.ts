@@ -16,7 +16,7 @@ for (const [major, preparation] of [[10, "true"], [12, NEW_NODE]] as const) {
         shell(folder, command, { PATH, npm_config_prefix: `${folder}/global` });
       match(await run("npm --version"), new RegExp(`^${major}\\.`));
 
-      await run(await documentedInstall("docs/install.md"));
+      await run(await documentedInstall("docs/install-by-hand.md"));
       match(await run("global/bin/serf version"), /\nCommit: [0-9a-f]{8}\n$/);
 
       await run(`echo {} > package.json; ${await documentedInstall("docs/library.md")}`);

@@ -1,4 +1,4 @@
-/** Tests each row of "Whom an agent contacts" in cluster.md by counting the traffic at a former member's address. */
+/** Tests each row of "Whom an agent contacts" in joining.md by counting the traffic at a former member's address. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { startMember } from "../../lib/library/member.ts";
 import { SIM_EPOCH_MS } from "../../lib/sim/sim_clock.ts";

@@ -1,4 +1,4 @@
-/** Whole agents search for the members in their snapshots after a restart. See interfaces.md 2.13. */
+/** Whole agents search for the members in their snapshots after a restart. See joining.md. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { ownStateOf } from "../../lib/doctor/own_state.ts";
 import type { Machine } from "../lab/doctor/machine.ts";

@@ -49,7 +49,9 @@ async function variables(host: BootedDebian): Promise<void> {
     /^Note: an older Serf release installed this version/,
   );
 
-  const { text } = codeBlocks(await readDocument("docs/apps.md")).find(({ text }) => text.includes("EDITOR"));
+  const { text } = codeBlocks(await readDocument("docs/reference/app-rules.md")).find(({ text }) =>
+    text.includes("EDITOR")
+  );
   const recipe = `EDITOR='sed -i s/two/three/'\n${text.replace("rollout", "rollout -observe=0")}`;
   match(await host.run(`cd /root; sh -ec ${quoted(recipe)}`), /ok .* installed v1\. Changed in \.env: B$/m);
   equal(await host.run(print), "it's\nnew|three|");

@@ -1,4 +1,4 @@
-/** Runs docs/apps.md: two Flask applications behind Caddy, on hosts with `10-strict.conf`. No request may fail. */
+/** Runs apps.md and https.md: two Flask applications behind Caddy, on hosts with `10-strict.conf`. No request may fail. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
@@ -9,8 +9,8 @@ import { Reader } from "./tutorial_hosts.ts";
 import { downloadWithDependencies } from "./downloads.ts";
 
 const [ADD_SHOP, _PROCFILE, DEPLOY, LOGS, ADD_BLOG, HTTPS, KEEP_ASSETS, STICKY, ...OTHERS] = codeBlocks(
-  await readDocument("docs/apps.md"),
-).filter(({ notRun }) => !/(?:app_(?:daily|env|results|run|single_host)|guides)_long_test/.test(notRun));
+  await readDocument("docs/apps.md") + await readDocument("docs/https.md"),
+).filter(({ notRun }) => !/(?:app_(?:env|results|run|single_host)|guides)_long_test/.test(notRun));
 const NAMES = ["lb", "web1", "web2", "web3"];
 const DATA = "/var/lib/serf-apps/shop/data";
 const ROLLOUT = "cd /root; serf rollout -retain -auto-rollback -observe=1s -file=app.tar.gz";

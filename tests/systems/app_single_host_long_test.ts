@@ -1,4 +1,4 @@
-/** The recipe of docs/apps.md for a single host: Caddy lets the requests wait during a restart. */
+/** The recipe of docs/https.md for a single host: Caddy lets the requests wait during a restart. */
 import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
@@ -30,7 +30,7 @@ testHost(
 );
 
 async function restarts(host: BootedDebian): Promise<void> {
-  const { text } = codeBlocks(await readDocument("docs/apps.md")).find(({ language }) =>
+  const { text } = codeBlocks(await readDocument("docs/https.md")).find(({ language }) =>
     language === "caddyfile"
   );
   await startStrictAgent(host, "serf init -access=group");

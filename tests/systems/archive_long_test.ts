@@ -1,4 +1,4 @@
-/** The archive of a release, installed with the commands of docs/install.md in a booted Debian. */
+/** The archive of a release, installed with the commands of docs/install-by-hand.md in a booted Debian. */
 import { match } from "../support/assert.ts";
 import { OURS } from "../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
@@ -19,8 +19,8 @@ Deno.test({
       const archive = archiveNames(RELEASE, TARGET)[1]!;
       const files = await readReleaseFiles(ROOT, TARGET, OURS!);
       await Deno.writeFile(`${shared}/${archive}`, packRelease(files, archive));
-      const blocks = codeBlocks(await readDocument("docs/install.md"));
-      const commands = blocks.filter(({ chapter }) => chapter === "Other systems").map(({ text }) => text);
+      const blocks = codeBlocks(await readDocument("docs/install-by-hand.md"));
+      const commands = blocks.filter(({ chapter }) => chapter === "From an archive").map(({ text }) => text);
       await using debian = await BootedDebian.boot(DEBIAN_ROOT!, shared);
       await debian.run(`set -e\ncp /shared/${archive} /tmp\ncd /tmp\n${commands.join("")}`);
       await debian.run("systemctl start serf");

@@ -1,4 +1,4 @@
-/** Backs up two booted hosts with the commands of docs/service.md, wipes them, and restores them. */
+/** Backs up two booted hosts with the commands of docs/backup.md, wipes them, and restores them. */
 import { equal } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
@@ -7,8 +7,8 @@ import { deploy, WEB } from "./app_hosts.ts";
 import { INSTALL, testServices } from "./service.ts";
 import { prepare } from "./tutorial_hosts.ts";
 
-const [BACK_UP, RESTORE_HOST, RESTORE_CLUSTER, ...OTHERS] = codeBlocks(await readDocument("docs/service.md"))
-  .filter(({ chapter, notRun }) => chapter === "Back up and restore" && !notRun.includes("guides_long_test"));
+const [BACK_UP, RESTORE_HOST, RESTORE_CLUSTER, ...OTHERS] = codeBlocks(await readDocument("docs/backup.md"))
+  .filter(({ notRun }) => !notRun.includes("guides_long_test"));
 const ARCHIVE = "/root/serf-*.tar.gz";
 const ADD_SHOP = "serf app add shop web=8080/";
 const NOTES = "/var/lib/serf/notes";

@@ -56,7 +56,9 @@ Deno.test({
         match(await container.run("serf members"), /role=web/);
       });
       await test.step("the manual's `serf init` command sets up the volume for the next container", async () => {
-        const [, init] = /^docker run --rm .* (serf init .*)$/m.exec(await readDocument("docs/install.md"))!;
+        const [, init] = /^docker run --rm .* (serf init .*)$/m.exec(
+          await readDocument("docs/containers.md"),
+        )!;
         await Deno.writeTextFile(`${configuration}/serf.json`, "{}");
         {
           await using first = await Container.start(image, configuration);

@@ -22,7 +22,7 @@ testServices(
 
 /** systemd 239 ignores the drop-in of the recipe. */
 async function missingCredential(host: BootedDebian): Promise<void> {
-  const [unit, config] = codeBlocks(await readDocument("docs/access.md")).filter(({ text }) =>
+  const [unit, config] = codeBlocks(await readDocument("docs/tokens.md")).filter(({ text }) =>
     /credential/i.test(text)
   );
   await host.run(`serf keygen >/etc/serf/encrypt_key; echo ${quoted(config!.text)} >/etc/serf/key.json`);

@@ -91,10 +91,10 @@ async function sign(site) {
 /** One host keeps its data on another disk, behind a link. */
 async function backUp({ hosts, webs }) {
   await webs[1].run(`mv ${ROOT}/data /srv/data && ln -s /srv/data ${ROOT}/data`);
-  for (const host of hosts) await runBlock(host, "service", 'tar -czf "$BACKUP"');
+  for (const host of hosts) await runBlock(host, "backup", 'tar -czf "$BACKUP"');
   for (const host of webs) {
     await host.run(`: >${ROOT}/data/uploads/seen; ln -s /etc/serf ${ROOT}/data/link`);
-    await runBlock(host, "service", 'tar -czf "$DATA_BACKUP"');
+    await runBlock(host, "backup", 'tar -czf "$DATA_BACKUP"');
   }
 }
 
@@ -115,13 +115,13 @@ async function loseAllHosts({ hosts, webs }) {
 async function restore(site) {
   const { hosts, lb, webs } = site;
   for (const host of hosts) {
-    await runBlock(host, "service", "etc/serf var/lib/serf &&", "BACKUP=$(ls serf-*.tar.gz)");
+    await runBlock(host, "backup", "etc/serf var/lib/serf &&", "BACKUP=$(ls serf-*.tar.gz)");
   }
   await lb.untilSucceeds("serf status | grep '3 members: 3 alive'");
   for (const host of webs) {
     const output = await runBlock(
       host,
-      "service",
+      "backup",
       "serf app add",
       "umask 077; DATA_BACKUP=$(ls shop-data-*)",
     );
@@ -195,7 +195,7 @@ async function expectBlog({ lb, webs: [host] }, version: string, secret: string)
 
 async function backUpOnlyHost({ webs: [host] }): Promise<void> {
   await host.run("rm /root/serf-*.tar.gz");
-  await runBlock(host, "service", 'tar -czf "$BACKUP"');
+  await runBlock(host, "backup", 'tar -czf "$BACKUP"');
 }
 
 /** Wipes web1, gives it a new machine ID, and restores it from its backup. */
@@ -208,11 +208,11 @@ async function replaceOnlyHost({ lb, webs: [host] }): Promise<void> {
   await lb.run("rm -rf /var/lib/serf/snapshot.files; systemctl restart serf");
   await runBlock(host, "install", "apt-get install ./serf_");
   const backup = "BACKUP=$(ls serf-*.tar.gz)";
-  await runBlock(host, "service", "var/lib/serf/keyring.json &&", backup);
+  await runBlock(host, "backup", "var/lib/serf/keyring.json &&", backup);
   await host.run("serf app add blog && serf app add shop");
   await lb.untilSucceeds(AWAITS_FILES);
   await lb.untilSucceeds("serf app status shop | grep -E 'web1 .* ok +web +passing'");
-  await runBlock(host, "service", "var/lib/serf/snapshot.files", backup);
+  await runBlock(host, "backup", "var/lib/serf/snapshot.files", backup);
 }
 
 async function restoreRecords({ lb, webs: [host] }): Promise<void> {
@@ -220,7 +220,7 @@ async function restoreRecords({ lb, webs: [host] }): Promise<void> {
   await lb.untilSucceeds("serf app status shop | grep -E 'web1 .* ok +web +passing'");
   await runBlock(
     host,
-    "service",
+    "backup",
     "snapshot.deployed var/lib/serf/snapshot.extra",
     "BACKUP=$(ls serf-*.tar.gz)",
   );
@@ -231,6 +231,6 @@ async function restoreRecords({ lb, webs: [host] }): Promise<void> {
 async function chooseVersion({ lb, webs: [host] }, command: string, version: string): Promise<void> {
   await lb.untilSucceeds(AWAITS_FILES);
   await host.run("test ! -e /var/lib/serf-apps/blog/current");
-  const [line] = new RegExp(`serf ${command}.*(?= shop VERSION)`).exec(await readDocument("docs/service.md"));
+  const [line] = new RegExp(`serf ${command}.*(?= shop VERSION)`).exec(await readDocument("docs/backup.md"));
   match(await lb.run(`${line} blog ${version}`), /^Done: 1 ok\. Retained$/m);
 }

@@ -72,7 +72,7 @@ async function keepsAgentWithFault(debian: BootedDebian): Promise<void> {
   await debian.run("rm /etc/serf/more.json");
 }
 
-/** As docs/handlers.md says. */
+/** As docs/reference/event-rules.md says. */
 async function endsBackgroundPrograms(debian: BootedDebian): Promise<void> {
   await handle(debian, "sudo systemd-run sleep 1001; setsid nohup sleep 1002 >/dev/null 2>&1 &");
   ok((await debian.run("ps -o args= -C sleep")).includes("1002"));

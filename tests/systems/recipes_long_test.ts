@@ -1,4 +1,4 @@
-/** The recipes of docs/service.md for Ansible, cloud-init and images, with the manual's own text. */
+/** The recipes of docs/provisioning.md for Ansible, cloud-init and images, with the manual's own text. */
 import { equal, match, notEqual } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
@@ -6,7 +6,7 @@ import { codeBlocks, readDocument } from "../support/documents.ts";
 import { INSTALL, testServices } from "./service.ts";
 import { downloadWithDependencies } from "./downloads.ts";
 
-const BLOCKS = codeBlocks(await readDocument("docs/service.md"));
+const BLOCKS = codeBlocks(await readDocument("docs/provisioning.md"));
 const DROP_IN = "/etc/systemd/system/serf.service.d/test.conf";
 const SEED = "/var/lib/cloud/seed/nocloud";
 /** With this single source, cloud-init reads only the local seed, and asks no metadata service. */

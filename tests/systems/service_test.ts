@@ -76,9 +76,9 @@ async function notifyReload(debian: BootedDebian): Promise<void> {
   await debian.run(`rm -r ${directory} && systemctl daemon-reload && systemctl stop serf`);
 }
 
-/** Runs the commands of handlers.md. A reload that failed is tried again at the next event. */
+/** Runs the commands of handler-recipes.md. A reload that failed is tried again at the next event. */
 async function balance(debian: BootedDebian): Promise<void> {
-  const blocks = codeBlocks(await readDocument("docs/handlers.md")).map(({ text }) => text);
+  const blocks = codeBlocks(await readDocument("docs/handler-recipes.md")).map(({ text }) => text);
   const setup = blocks.find((text) => text.includes("EXTRAOPTS"))!.replace(/^apt-get.*$/m, "");
   const observer = "/shared/hashicorp-serf agent -node=observer -bind=10.0.0.2:7947 -rpc-addr=10.0.0.2:7373";
   await debian.run(`systemd-run --quiet --unit=observer ${observer}`);

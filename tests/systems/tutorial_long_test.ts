@@ -1,4 +1,4 @@
-/** Runs docs/tutorial.md, and then the recipes of maintenance.md and access.md, in three booted Debians. */
+/** Runs docs/tutorial.md, and then the other guides' recipes for the same hosts, in three booted Debians. */
 import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { example } from "../support/discovery_examples.ts";
@@ -10,9 +10,10 @@ import { build, copy, prepare, Reader, serveRelease, underLoad, untilServed } fr
 
 const BLOCKS = codeBlocks(await readDocument("docs/tutorial.md"));
 const [FIRST_HOST, JOIN, ADD, DEPLOY, HAPROXY, NEXT_VERSION, BREAK, ...OTHERS] = BLOCKS;
-const RECIPES = codeBlocks(await readDocument("docs/access.md")).filter(({ text }) =>
-  text.startsWith("# on ")
+const RECIPE_PAGES = await Promise.all(
+  ["deploy", "remove-host", "access", "tokens"].map((name) => readDocument(`docs/${name}.md`)),
 );
+const RECIPES = RECIPE_PAGES.flatMap(codeBlocks).filter(({ text }) => text.startsWith("# on "));
 
 Deno.test("the tutorial configures the load balancer as discovery.md does", async () => {
   const [, dns] = codeBlocks(await readDocument("docs/discovery.md")).filter(({ language }) =>

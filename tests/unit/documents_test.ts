@@ -23,6 +23,22 @@ Deno.test("documents: every link leads to an existing file and heading", async (
   deepEqual(broken, []);
 });
 
+Deno.test("documents: the index links to every page of the manual", () => {
+  const index = texts.get("docs/README.md")!;
+  const pages = DOCUMENTS.filter((path) => path.startsWith("docs/") && path !== "docs/README.md");
+  deepEqual(pages.filter((path) => !index.includes(`](${path.slice("docs/".length)})`)), []);
+});
+
+Deno.test("documents: the sections that released versions name in their messages can still be found", () => {
+  const named = {
+    "access.md": "# Encrypt a running cluster",
+    "apps.md": "# Run several workers",
+    "service.md": "[Restore an application's only host]",
+    "upgrade.md": "[Switch from HashiCorp's Serf]",
+  };
+  for (const [page, text] of Object.entries(named)) ok(texts.get(`docs/${page}`)!.includes(text), page);
+});
+
 Deno.test("documents: every named file and task exists", async () => {
   const { tasks } = JSON.parse(await Deno.readTextFile(`${ROOT}/deno.json`));
   const missing: string[] = [];

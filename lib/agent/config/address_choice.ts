@@ -1,4 +1,4 @@
-/** Chooses the address to bind and the address to advertise. See interfaces.md 2.5. */
+/** Chooses the address to bind and the address to advertise. See network.md. */
 import { Address, ipText, isV4Mapped, joinHostPort, parseIp, toV4Mapped } from "../../base/address.ts";
 import { lacksPort, parsePort, splitHostPort } from "../../base/host_port.ts";
 import type { InterfaceAddress, Platform } from "../../platform/platform.ts";

@@ -1,4 +1,4 @@
-/** Keeps trying to join the configured addresses and the members in the snapshot. See interfaces.md 2.13. */
+/** Keeps trying to join the configured addresses and the members in the snapshot. See joining.md. */
 import type { Address } from "../../base/address.ts";
 import { errorText } from "../../base/error_text.ts";
 import { JoinError } from "../../base/errors.ts";

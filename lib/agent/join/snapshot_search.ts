@@ -1,6 +1,6 @@
 /**
  * Searches for the members that were in the cluster before this member restarted. The join loop decides when to make an
- * attempt. This file decides whom to contact, and when to give up. See interfaces.md 2.13.
+ * attempt. This file decides whom to contact, and when to give up. See joining.md.
  *
  * An old address may belong to another cluster by now, so the search has a time limit, and joins an address only if the
  * expected name answers.

@@ -1,6 +1,6 @@
 /**
  * Implements the `join_command` option, which runs a command to discover the addresses of agents to join.
- * See interfaces.md 2.13.
+ * See joining.md.
  */
 import { explainFailure, lastLineOf } from "../../support/last_line.ts";
 import { OutputTail } from "../../support/output_tail.ts";

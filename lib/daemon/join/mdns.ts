@@ -1,4 +1,4 @@
-/** Uses mDNS to discover agents on the local network, and responds to their mDNS queries. See interfaces.md 2.14. */
+/** Uses mDNS to discover agents on the local network, and responds to their mDNS queries. See joining.md. */
 import type { Agent } from "../../agent/agent.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import type { JoinResult } from "../../agent/contact.ts";

@@ -1,4 +1,4 @@
-/** Decides which of the addresses that answer an mDNS query the agent joins. See interfaces.md 2.14. */
+/** Decides which of the addresses that answer an mDNS query the agent joins. See joining.md. */
 import { TransportError } from "../../base/errors.ts";
 import { setNewest } from "../../base/newest_entries.ts";
 

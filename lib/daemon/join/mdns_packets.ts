@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes mDNS packets for the `_serf_CLUSTER._tcp.local` service. The records are the same as in
- * HashiCorp's Serf (interfaces.md 2.14):
+ * HashiCorp's Serf (joining.md):
  *
  * ```
  * _serf_CLUSTER._tcp.local            PTR  NODE._serf_CLUSTER._tcp.local

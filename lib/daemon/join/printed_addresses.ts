@@ -1,4 +1,4 @@
-/** Extracts addresses from a line of `join_command` output, such as `["10.0.0.1/32", null]`. See interfaces.md 2.13. */
+/** Extracts addresses from a line of `join_command` output, such as `["10.0.0.1/32", null]`. See joining.md. */
 import { parseIp } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { splitJoinAddress } from "../../base/host_port.ts";

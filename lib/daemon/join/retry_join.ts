@@ -1,6 +1,6 @@
 /**
  * Implements `-retry-join`, which makes a newly started agent keep trying to join the cluster. Logs the attempts, and
- * applies `retry_interval` and `retry_max_attempts`. See interfaces.md 2.13.
+ * applies `retry_interval` and `retry_max_attempts`. See joining.md.
  */
 import type { Agent } from "../../agent/agent.ts";
 import type { JoinResult } from "../../agent/contact.ts";

@@ -1,4 +1,4 @@
-/** Decides which `start_join` addresses to retry when an agent has no live peers. See interfaces.md 2.13. */
+/** Decides which `start_join` addresses to retry when an agent has no live peers. See joining.md. */
 import type { Agent } from "../../agent/agent.ts";
 import type { Contact } from "../../agent/contact.ts";
 import type { Fallbacks } from "../../agent/join/join_loop.ts";

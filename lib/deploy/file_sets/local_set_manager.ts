@@ -1,5 +1,5 @@
 /**
- * Manages this host's _file sets_. A file set is a group of files sent with a deployment. See files.md.
+ * Manages this host's _file sets_. A file set is a group of files sent with a deployment. See file-rules.md.
  *
  * This module is the entry point to the folder, both for coordinating a rollout and for taking part in one. The code in
  * this folder decides which files to use, when to download them and how long to keep them (see set_policy.ts). Storage

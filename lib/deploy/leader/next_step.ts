@@ -1,6 +1,6 @@
 /**
  * Chooses a rollout's next step, based only on what the coordinating agent has observed. This module enforces the four
- * safety rules in deploy.md:
+ * safety rules in deploy-rules.md:
  * - Spare: interrupt a service only if it is healthy on enough other hosts.
  * - Proof: update one batch of a service's hosts at a time, until the new version has stayed healthy long enough.
  * - Evidence: if a host's health cannot be determined, report it as unknown.

@@ -43,7 +43,7 @@ export function missingFiles(facts: ReportIndex): Finding[] {
 function awaitedAdvice(member: string, failure: string): string {
   return failure.startsWith(NO_FILE_SOURCE)
     ? "Start a host that has the files, or roll out again with `-retain -file`. If you restored this host from a " +
-      'backup, follow "Restore an application\'s only host" in docs/service.md.'
+      'backup, follow "Restore an application\'s only host" in docs/backup.md.'
     : advise`Free up space on ${member}, or repair its disk. It will then catch up automatically.`;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Tracks the members that this node knew before it restarted, and has not heard of since. The agent searches for them
- * (lib/agent/join/snapshot_search.ts). See interfaces.md 2.13.
+ * (lib/agent/join/snapshot_search.ts). See joining.md.
  *
  * Failed members count too, until this node finds a peer. If the network goes down before the hosts do, every snapshot
  * lists all peers as failed.

@@ -23,7 +23,7 @@ Use the same timings on all members. HashiCorp's agents always use their profile
 
   Access:
     `Each token has a name that identifies it in the log, as in \`"read_tokens": { "grafana": "SECRET" }\`.
-The [access guide](access.md#tokens) explains what each kind of token allows, and when clients need one.`,
+The [guide to tokens](tokens.md#configure-tokens) explains what each kind of token allows, and when clients need one.`,
 };
 
 /**
@@ -122,12 +122,12 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
     "user needs write access to the file. If you run the systemd service, use " +
     "`/var/lib/serf/keyring.json`. " + NOT_IN_CONFIG_DIR,
   startJoin:
-    "The agent also [retries these addresses](cluster.md#whom-an-agent-contacts) when it has no live peers.",
+    "The agent also [retries these addresses](reference/joining.md#whom-an-agent-contacts) when it has no live peers.",
   retryJoin:
-    "The agent [keeps using these addresses](cluster.md#whom-an-agent-contacts) after it has joined, even if the " +
+    "The agent [keeps using these addresses](reference/joining.md#whom-an-agent-contacts) after it has joined, even if the " +
     "member at an address has left.",
   keepJoining:
-    "See [whom an agent contacts](cluster.md#whom-an-agent-contacts), and for how long. If several agents have the " +
+    "See [whom an agent contacts](reference/joining.md#whom-an-agent-contacts), and for how long. If several agents have the " +
     "same DNS names in `retry_join` and the same `join_command`, they share the search.",
   eventHandlers:
     "The command reads [the event's data](handlers.md#what-a-handler-receives) from standard input. For a " +

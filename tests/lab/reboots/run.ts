@@ -104,7 +104,7 @@ class Outage {
     this.#at(bootMs, `${host.name} boots`, () => site.start(host));
   }
 
-  /** Follows "Remove a host for good" in access.md. @returns the remaining hosts. */
+  /** Follows "Remove a host for good" in remove-host.md. @returns the remaining hosts. */
   async #remove(host: Machine, seeds: ReadonlyMap<Machine, Machine[]>): Promise<Machine[]> {
     const site = this.#site;
     const rest = site.members.filter((other) => other !== host);

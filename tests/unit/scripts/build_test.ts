@@ -143,9 +143,11 @@ Deno.test("the build names the Deno version that it needs", () => {
   for (const version of ["2.4.0", "2.10.1", "3.0.0+abc"]) checkDenoVersion(version);
 });
 
-Deno.test("the install guide never builds with the fallback runtime", async () => {
-  const page = await Deno.readTextFile(`${ROOT}/docs/install.md`);
-  for (const command of page.match(/task (?:build|release)\b[^`\n]*/g)!) {
-    ok(command.includes("--no-fallback"), command);
+Deno.test("the install guides never build with the fallback runtime", async () => {
+  for (const name of ["install-by-hand", "containers"]) {
+    const page = await Deno.readTextFile(`${ROOT}/docs/${name}.md`);
+    for (const command of page.match(/task (?:build|release)\b[^`\n]*/g)!) {
+      ok(command.includes("--no-fallback"), command);
+    }
   }
 });

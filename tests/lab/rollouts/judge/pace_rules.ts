@@ -1,4 +1,4 @@
-/** When a host may go: the rules of spare, proof and turns in docs/deploy.md, and the limits of a batch and of failures. */
+/** When a host may go: the rules of spare, proof and turns in deploy-rules.md, and the limits of a batch and of failures. */
 import type { Command } from "../world/command.ts";
 import type { Host } from "../world/host.ts";
 import { drains, servicesOf } from "../world/host_spec.ts";

@@ -1,4 +1,4 @@
-/** What a rollout reports must be true: the rule of evidence in docs/deploy.md, the summary, and the waits. */
+/** What a rollout reports must be true: the rule of evidence in deploy-rules.md, the summary, and the waits. */
 import type { Command, Result } from "../world/command.ts";
 import type { Host } from "../world/host.ts";
 import { CHECK_INTERVAL_MS, drains, servicesOf } from "../world/host_spec.ts";

@@ -1,4 +1,4 @@
-/** At rest, no screen is green while a copy fails, or a host's last run of a retained name has failed. See docs/checks.md. */
+/** At rest, no screen is green while a copy fails, or a host's last run of a retained name has failed. See check-rules.md. */
 import type { Host } from "../world/host.ts";
 import { ASSETS } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";

@@ -9,7 +9,7 @@ import { type Mishap, NAME, Site, type SiteOptions, ZONES } from "./site.ts";
 
 const WORKING_DAYS = 21;
 
-/** The first team uses the CI job from access.md. Each of the others differs from it in one way. */
+/** The first team uses the SSH job from deploy.md. Each of the others differs from it in one way. */
 const CI = { sendsFiles: true, autoRollback: true, autoscales: false, deploysByZone: false };
 const TEAMS = [
   CI,
@@ -204,7 +204,7 @@ export class Month {
     return this.#team.autoRollback ? "-retain -auto-rollback" : "-retain";
   }
 
-  /** The job in deploy.md has `-skip-current`, and the one in access.md does not. */
+  /** In deploy.md, the first CI job has `-skip-current`, and the SSH job does not. */
   #job(version: Version): string {
     const skipsCurrent = !this.#team.sendsFiles || this.#seed % 2 === 1;
     return this.#rollout(version, this.#releaseFlags + (skipsCurrent ? " -skip-current" : ""));
