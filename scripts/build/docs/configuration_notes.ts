@@ -23,7 +23,7 @@ Use the same timings on all members. HashiCorp's agents always use their profile
 
   Access:
     `Each token has a name that identifies it in the log, as in \`"read_tokens": { "grafana": "SECRET" }\`.
-The [guide to tokens](tokens.md#configure-tokens) explains what each kind of token allows, and when clients need one.`,
+See [what each role allows](access.md#who-may-do-what), and [when clients need a token](tokens.md#configure-tokens).`,
 };
 
 /**
