@@ -1,5 +1,7 @@
-/** The upgrade of a cluster that runs the latest release and a signed application. */
+/** Upgrades of clusters that run one of the two latest releases and a signed application. */
 import { RELEASES } from "../../scripts/check/released.ts";
 import { testClusterUpgrade } from "./cluster_upgrade.ts";
 
-testClusterUpgrade(Object.keys(RELEASES).at(-1), { isSigned: true, triesStatic: true });
+const [previous, latest] = Object.keys(RELEASES).slice(-2);
+testClusterUpgrade(previous, { isSigned: true });
+testClusterUpgrade(latest, { isSigned: true, triesStatic: true });
