@@ -4,7 +4,7 @@ export const LIB = new URL("../../../../lib/", import.meta.url);
 /** These run in no simulated process. */
 const UNUSED = /\/lib\/(?:platform|library|testing|sim|http|ui)\/|\/commands\/(?:sim|ui|init)\.ts$/;
 
-function* sourcesIn(folder: URL): Generator<URL> {
+export function* sourcesIn(folder: URL): Generator<URL> {
   for (const { name, isDirectory } of Deno.readDirSync(folder)) {
     if (isDirectory) yield* sourcesIn(new URL(`${name}/`, folder));
     else if (name.endsWith(".ts")) yield new URL(name, folder);

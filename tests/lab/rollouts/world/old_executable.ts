@@ -1,7 +1,7 @@
 /** Loads the code of a released version from the history of the repository, so that simulated hosts can run it. */
 import { existsSync } from "node:fs";
-import { fileURLToPath } from "node:url";
-import { LIB, loadModules } from "./modules.ts";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { LIB, loadModules, sourcesIn } from "./modules.ts";
 import type { Executable } from "./program.ts";
 
 const COMMIT_OF_1_5_0 = "0a01fadc";
@@ -10,7 +10,7 @@ const ROOT = fileURLToPath(new URL("../", LIB));
 const SHARED = ["base/address.ts", "base/errors.ts", "base/timer_heap.ts"];
 
 export async function loadOldExecutable(commit: string = COMMIT_OF_1_5_0): Promise<Executable> {
-  const copy = new URL(`../build/simulated-${commit}/`, LIB);
+  const copy = new URL(`../build/simulated-release-${commit}/`, LIB);
   if (!existsSync(copy)) await copySource(commit, copy);
   await loadModules(new URL("lib/", copy));
   const { runCli } = await import(new URL("lib/cli/all_commands.ts", copy).href);
@@ -26,8 +26,17 @@ async function copySource(commit: string, copy: URL): Promise<void> {
   for (const path of SHARED) {
     await Deno.writeTextFile(`${directory}/lib/${path}`, `export * from "../../../../lib/${path}";\n`);
   }
+  await useCurrentLibraries(pathToFileURL(`${directory}/lib/`));
   // Another process can have made the copy meanwhile.
   await Deno.rename(directory, copy).catch(() => Deno.remove(directory, { recursive: true }));
+}
+
+/** The frozen lock file refuses other versions of a library, so this leaves the choice of version to deno.json. */
+async function useCurrentLibraries(lib: URL): Promise<void> {
+  for (const file of sourcesIn(lib)) {
+    const source = await Deno.readTextFile(file);
+    await Deno.writeTextFile(file, source.replaceAll(/"npm:(@?[^@"]+)@[\d.]+/g, '"$1'));
+  }
 }
 
 async function run(command: string, args: string[], cwd: string): Promise<void> {
