@@ -150,3 +150,19 @@ for (const step of ["needs", "canPrepare"]) {
     },
   );
 }
+
+for (const name of ["deploy-docs", "dep"]) {
+  releaseScenario(
+    `A run of the event '${name}' does not mark a deployment that is still starting as failed`,
+    webHosts(1, { handlers: [DEPLOY, { command: "notify", events: [`user:${name}`], retained: true }] }),
+    async (fleet, w1) => {
+      await drainAndRollOut(fleet, w1, { startMs: 40_000 });
+      await drain(fleet, w1, false);
+      await fleet.world.run(fleet.lb, `event -retain ${name} c1`);
+      // Look before the service has started, because a passing check would reverse the failure.
+      const deployed = await deployedAfter(fleet, 10_000);
+      match(deployed, new RegExp(`^${name} +c1 +w1 `, "m"));
+      match(deployed, new RegExp(OK, "m"));
+    },
+  );
+}
