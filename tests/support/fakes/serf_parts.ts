@@ -13,6 +13,9 @@ import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SIM_REGEX } from "../../../lib/sim/sim_regex.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { FakeSink, makeNode, RecordingLogger } from "./serf.ts";
+import { encodeMeta } from "../../../lib/serf/members/tags.ts";
+import { NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
+import { RecordingMetrics } from "../recording_metrics.ts";
 
 /** These values replace the defaults of {@linkcode makeEngine}. */
 export interface EngineOverrides {
@@ -147,4 +150,48 @@ export function queryMessage(fields: Partial<QueryMessage>): Uint8Array {
       ...fields,
     })
   );
+}
+
+/** Like {@linkcode partsFixture}, but all members support our extensions, and the test ends each TCP exchange. */
+export function modernFixture(names: string[], options: Partial<SerfOptionOverrides> = {}) {
+  const nodes = [];
+  const sent = [];
+  const streams = [];
+  const world = { onQuery: (_query: QueryEvent) => {} };
+  const delivered: SerfEvent[] = [];
+  const metrics = new RecordingMetrics();
+  const recordIn = (list) => (address, message, done) => {
+    const to = nodes.find((node) => node.address.equals(address))?.name;
+    list.push({ to, message: message.slice(), done });
+  };
+  const engine = makeEngine({
+    ports: { metrics },
+    options,
+    memberlist: {
+      nodes,
+      unreached: { isEmpty: true, hasRecentLoss: false, has: () => false },
+      liveNode: (name) => nodes.find((node) => node.name === name && node.status !== NodeStatus.dead),
+      sendUser: recordIn(sent),
+      sendLongUser: recordIn(streams),
+      askUser: recordIn(streams),
+    },
+    onEvent: (event) => {
+      if (event.type === "user" || event.type === "query") delivered.push(event);
+      if (event.type === "query") world.onQuery(event);
+    },
+  });
+  const parts = createSerfParts(engine, () => {});
+  /** The first peer has the address that {@linkcode queryMessage} uses. */
+  const join = (name: string, meta = encodeMeta(new Map(), 5)) => {
+    nodes.push(makeNode(name, `127.0.0.${nodes.length + 1}`, 7000, meta));
+    parts.nodeEvents.onJoin(nodes.at(-1));
+  };
+  const fail = (name: string) => {
+    const reason = { kind: "unanswered", by: "me" };
+    parts.nodeEvents.onLeave(
+      Object.assign(engine.memberlist.liveNode(name), { status: NodeStatus.dead, reason }),
+    );
+  };
+  for (const name of ["me", ...names]) join(name);
+  return { ...engine, ...parts, engine, metrics, sent, streams, delivered, world, join, fail };
 }

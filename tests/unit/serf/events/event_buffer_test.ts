@@ -4,6 +4,7 @@ import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 import { EventBuffer } from "../../../../lib/serf/events/event_buffer.ts";
 import { ascii } from "../../../support/fakes/serf.ts";
 import { cpuMsOf } from "../../../support/thread_cpu.ts";
+import { RecordingMetrics } from "../../../support/recording_metrics.ts";
 
 function fixture(size = 512) {
   const clock = new LamportClock();
@@ -175,4 +176,24 @@ Deno.test("EventBuffer: recording an event takes the same time in a slot of thou
   const smallMs = costOf(64);
   const largeMs = costOf(4096);
   equal(largeMs <= 5 * smallMs, true, `${largeMs} ms against ${smallMs} ms`);
+});
+
+Deno.test("D.4: an event is not a duplicate of one whose name merely starts the same way", () => {
+  const { events } = fixture();
+  for (const name of ["deploy", "dep", "deploy-docs"]) equal(events.record(5n, name, null), "new", name);
+});
+
+Deno.test("EventBuffer regains the space of old events, so steady traffic does not evict a recent large event", () => {
+  const { events } = fixture();
+  const payload = new Uint8Array(2_000);
+  for (let lTime = 1n; lTime < 2_000n; lTime++) events.record(lTime, "small", payload);
+  const record = () => events.record(2_000n, "large", new Uint8Array(9_000));
+  deepEqual([record(), record()], ["new", "duplicate"]);
+});
+
+Deno.test("EventBuffer counts events in total and by name", () => {
+  const metrics = new RecordingMetrics();
+  const events = new EventBuffer(new LamportClock(), 512, metrics);
+  for (const name of ["deploy", "deploy-docs"]) events.count(name);
+  deepEqual([metrics.valuesOf("serf.events"), metrics.valuesOf("serf.events.deploy")], [[1, 1], [1]]);
 });

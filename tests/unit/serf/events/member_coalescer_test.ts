@@ -280,3 +280,28 @@ Deno.test("if a member crashes and returns at once at another address, both the 
   deepEqual(f.out, ["1000 member-join a", "5000 member-failed a", "6000 member-join a"]);
   deepEqual(f.delivered.map(({ members }) => members[0]!.ip[3]), [1, 1, 2]);
 });
+
+Deno.test("a member that returns quickly causes an update for a new port or an added tag, but not if it is unchanged", () => {
+  const before = makeMember("a", 0, { role: "web" });
+  const cases = [
+    [{ ...before }, []],
+    [{ ...before, port: 2 }, ["member-update"]],
+    [makeMember("a", 0, { role: "web", zone: "b" }), ["member-update"]],
+  ];
+  for (const [after, expected] of cases) {
+    const { coalescer, delivered } = fixture();
+    coalescer.onEvent({ type: "member-join", members: [before] });
+    coalescer.deliverNow();
+    coalescer.onEvent({ type: "member-failed", members: [before] });
+    coalescer.onEvent({ type: "member-join", members: [after] });
+    coalescer.deliverNow();
+    deepEqual(delivered.slice(1).map(({ type }) => type), expected);
+  }
+});
+
+Deno.test("MemberCoalescer.deliverNow() also delivers a verified crash", () => {
+  const f = fixture();
+  f.fail("a");
+  f.coalescer.deliverNow();
+  deepEqual(f.out, ["0 member-failed a"]);
+});

@@ -1,4 +1,4 @@
-import { deepEqual } from "../../../support/assert.ts";
+import { deepEqual, equal } from "../../../support/assert.ts";
 import type { UserEvent } from "../../../../lib/serf/events.ts";
 import { UserCoalescer } from "../../../../lib/serf/events/user_coalescer.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
@@ -107,4 +107,37 @@ Deno.test("UserCoalescer delivers early once 4 MiB of events are waiting, not co
   deepEqual(f.heard, []);
   f.tell("last", 1, true, payload);
   deepEqual(f.heard.length, 64);
+});
+
+function numbered(name: string, lTime: bigint, fields = {}): UserEvent {
+  const id = { log: 1, number: Number(lTime), stamp: 1 };
+  return { type: "user", name, lTime, payload: encodeText(""), coalesce: true, id, ...fields };
+}
+
+Deno.test("UserCoalescer applies its limit again after an early delivery, and counts events with equal times", () => {
+  const f = fixture();
+  for (const round of [0, 1]) {
+    for (let i = 0; i < 4_095; i++) f.tell("deploy", round);
+    equal(f.heard.length, round * 4_096);
+    f.tell("deploy", round);
+    equal(f.heard.length, (round + 1) * 4_096);
+  }
+});
+
+Deno.test("UserCoalescer does not let a late older event replace the newest one", () => {
+  const f = fixture();
+  f.coalescer.onEvent(numbered("deploy", 5n));
+  f.coalescer.onEvent(numbered("deploy", 6n, { isOutdated: true }));
+  f.tell("deploy", 4);
+  f.tell("backup", 9);
+  f.coalescer.onEvent(numbered("backup", 8n));
+  f.coalescer.deliverNow();
+  deepEqual(f.heard, ["deploy@5:0", "backup@9:0"]);
+});
+
+Deno.test("UserCoalescer delivers a waiting event before a newer one from a push/pull", () => {
+  const f = fixture();
+  f.coalescer.onEvent(numbered("deploy", 5n));
+  f.coalescer.onEvent(numbered("deploy", 6n, { coalesce: false }));
+  deepEqual(f.heard, ["deploy@5:0", "deploy@6:0"]);
 });

@@ -161,3 +161,29 @@ Deno.test("KeyManager: if send() throws, the error reaches the caller, and the c
   throws(() => manager.list((result) => results.push(result)), { message: "no" });
   deepEqual([results.length, clock.armedCount], [0, 0]);
 });
+
+Deno.test("KeyManager expects a response from a leaving member, but not from one that left or failed", () => {
+  const engine = makeEngine();
+  for (const status of ["alive", "leaving", "left", "failed"]) {
+    engine.table.add(makeNode(status), MemberStatus[status], 0n);
+  }
+  const sinks = [];
+  const send = (_name, _payload, _params, sink) => (sinks.push(sink), { cancel() {} });
+  let result;
+  new KeyManager(engine, { send }).list((listed) => result = listed);
+  sinks[0].onDone();
+  deepEqual([result.nodeCount, [...result.messages.keys()].sort()], [2, ["alive", "leaving"]]);
+});
+
+Deno.test("KeyManager.use() reports an error if the change cannot be sent after the keys were listed", () => {
+  const key = new Uint8Array(32);
+  const sinks = [];
+  const manager = makeManager(2, {}, (_name, _payload, _params, sink) => {
+    if (sinks.push(sink) > 1) throw new Error("this node has left");
+    return { cancel() {} };
+  }, new Keyring([key]));
+  const errors = [];
+  manager.use(key, ({ error }) => errors.push(error));
+  sinks[0].onDone();
+  deepEqual(errors, ["this node has left"]);
+});

@@ -147,3 +147,12 @@ Deno.test("interfaces 6.2: with a negative size limit, a list request causes no 
   equal(f.sent.length, 0);
   equal(f.logger.matching("showing first 0 of 2 keys").length, 1);
 });
+
+Deno.test("D.7: a query whose name only starts like a key request gets no answer, and changes nothing", () => {
+  const keyring = new Keyring([key(1)]);
+  const f = partsFixture([], {}, { keyring });
+  for (const [id, name] of ["_serf_list-keys2", "_serf_install-keys", "_serf_list"].entries()) {
+    f.router.onMessage(queryMessage({ id, name, payload: request(key(2)) }));
+  }
+  deepEqual([f.sent, keyring.list()], [[], [key(1)]]);
+});

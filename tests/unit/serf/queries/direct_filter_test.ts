@@ -27,3 +27,13 @@ Deno.test("DirectFilter does not mistake a forgotten query for a new one", () =>
   equal(filter.record(A, 0, 2_500), "unsure");
   equal(filter.record(B, 0, 200), "new");
 });
+
+Deno.test("DirectFilter refuses retries of forgotten queries each time it overflows, but accepts first attempts", () => {
+  const clock = new SimClock();
+  const filter = new DirectFilter(clock);
+  for (const first of [0, 20_000]) {
+    for (let id = first; id < first + 17_000; id++) equal(filter.record(A, id, 0), "new");
+    clock.runFor(5_000);
+    equal(filter.record(A, first, 5_000), "unsure");
+  }
+});

@@ -10,7 +10,7 @@ import {
   ResponseFlag,
 } from "../../../../lib/serf/queries/query_messages.ts";
 import { ascii, makeNode } from "../../../support/fakes/serf.ts";
-import { partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
+import { modernFixture, partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
 
 type Fixture = ReturnType<typeof partsFixture>;
 
@@ -268,4 +268,96 @@ Deno.test("D.5: a long response is sent over TCP only if the query's sender supp
   for (const other of [{ flags: 0 }, { sourceNode: "unknown" }, { port: 80 }]) {
     throws(() => respond(other, 2000), { message: "response exceeds limit of 1024 bytes" });
   }
+});
+
+Deno.test("D.5: a node filter does not match a name that only shares a prefix with the local name", () => {
+  deepEqual(ask(partsFixture(), { flags: 1, filters: filters({ kind: "nodes", names: ["m", "me2"] }) }), []);
+});
+
+Deno.test("D.10: each conflict query gets its own answer, even if the name shares a prefix with the local name", () => {
+  const f = partsFixture(["me2", "m"]);
+  ask(f, { id: 1, name: "_serf_conflict", payload: ascii("me2") });
+  const answers = ask(f, { id: 2, name: "_serf_conflict", payload: ascii("m") });
+  deepEqual(answers.map(({ payload }) => decodeConflictResponse(payload, 1, payload.length).name), [
+    "me2",
+    "m",
+  ]);
+});
+
+Deno.test("at most 256 queries wait for their tag filters, and each result frees a slot whether or not it matches", () => {
+  const pending = [];
+  const f = partsFixture([], {}, { regex: { matches: (_expr, _values, done) => pending.push(done) } });
+  const tagged = filters({ kind: "tag", tag: "role", expr: "web" });
+  let id = 0;
+  for (const matches of [false, true, false]) {
+    for (let i = 0; i < 300; i++) f.router.onMessage(queryMessage({ id: ++id, filters: tagged }));
+    equal(pending.length, 256);
+    equal(ask(f, { id: ++id, flags: 1 }).at(-1).id, id, "a query without tag filters is still answered");
+    for (const done of pending.splice(0)) done([matches]);
+  }
+});
+
+const DIRECT = { flags: QueryFlag.direct | QueryFlag.extended };
+const RECEIPT = ResponseFlag.ack | ResponseFlag.receipt;
+
+/** Receives a direct query from the member `asker`, and keeps it open as a handler would. */
+function withOpenQuery(options = {}) {
+  const f = modernFixture(["asker"], options);
+  f.world.onQuery = (query) => query.claim();
+  f.router.onMessage(queryMessage(DIRECT));
+  f.sent.length = 0;
+  return { f, query: f.delivered[0] };
+}
+
+Deno.test("D.5: a retried direct query gets a receipt while its handler runs, then the response, and is counted once", () => {
+  const { f, query } = withOpenQuery();
+  deepEqual(ask(f, DIRECT).map(({ flags }) => flags), [RECEIPT]);
+  query.respond(ascii("0.5"));
+  f.sent.length = 0;
+  deepEqual(ask(f, DIRECT).map(({ flags, payload }) => [flags, payload]), [[0, ascii("0.5")]]);
+  deepEqual([f.metrics.valuesOf("serf.queries"), f.metrics.valuesOf("serf.queries.load")], [[1], [1]]);
+});
+
+Deno.test("D.5: a handler's failure is reported at once, unless another handler has responded", () => {
+  const { f, query } = withOpenQuery();
+  query.reportUnsent("first failure");
+  query.respond(ascii("0.5"));
+  query.reportUnsent("second failure");
+  deepEqual(answersOf(f).map(({ payload }) => payload), [ascii("first failure"), ascii("0.5")]);
+});
+
+Deno.test("D.5: a response that exceeds a packet uses TCP, even if the configured limit is higher", () => {
+  const { f, query } = withOpenQuery({ responseBytesMax: 8_000 });
+  query.respond(new Uint8Array(4_000));
+  deepEqual(f.streams.map(({ to }) => to), ["asker"]);
+});
+
+for (const status of ["left", "failed"]) {
+  Deno.test(`D.5: a member that ${status} gets no response to an earlier query, but a later query is answered`, () => {
+    const { f, query } = withOpenQuery();
+    f.clock.runFor(1);
+    f.table.setStatus(f.table.get("asker"), MemberStatus[status]);
+    query.respond(ascii("late"));
+    f.clock.runFor(1);
+    deepEqual(ask(f, { ...DIRECT, id: 78 }).map(({ id }) => id), [78]);
+  });
+}
+
+Deno.test("in a large cluster, only gossiped queries are delayed, and a shutdown discards them", () => {
+  const f = partsFixture(Array.from({ length: 100 }, (_, i) => `n${i}`));
+  ask(f, { id: 1, flags: QueryFlag.ack });
+  ask(f, { id: 2, flags: QueryFlag.direct });
+  f.clock.runFor(1_000);
+  ask(f, { id: 3, flags: QueryFlag.ack });
+  f.responder.stop();
+  f.clock.runFor(1_000);
+  deepEqual(answersOf(f).map(({ id }) => id), [2, 1]);
+});
+
+Deno.test("a long response is not retried after a shutdown", () => {
+  const { f, query } = withOpenQuery();
+  query.respond(new Uint8Array(4_000));
+  f.responder.stop();
+  f.streams.shift().done(new Error("connection reset"));
+  deepEqual(f.streams, []);
 });

@@ -1,12 +1,21 @@
 import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
 import type { RegexMatcher } from "../../../../lib/base/ports.ts";
-import { decodeFilter, decodeQuery, QueryFlag } from "../../../../lib/serf/queries/query_messages.ts";
+import {
+  decodeFilter,
+  decodeQuery,
+  QueryFlag,
+  ResponseFlag,
+} from "../../../../lib/serf/queries/query_messages.ts";
 import { defaultQueryTimeoutMs, QUERY_DEFAULTS } from "../../../../lib/serf/queries/query_sender.ts";
 import { decodeUserEvent } from "../../../../lib/serf/events/event_messages.ts";
 import { MessageType } from "../../../../lib/memberlist/messages/message_type.ts";
 import { SerfMessageType } from "../../../../lib/serf/gossip/message_type.ts";
 import { ascii, makeNode } from "../../../support/fakes/serf.ts";
-import { partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
+import { modernFixture, partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
+import { MemberStatus } from "../../../../lib/serf/members/member.ts";
+import { StreamQueue } from "../../../../lib/serf/queries/stream_queue.ts";
+import { SimClock } from "../../../../lib/sim/sim_clock.ts";
+import { TransportError } from "../../../../lib/base/errors.ts";
 
 const SINK = { onAck() {}, onResponse() {}, onDone() {} };
 const NONE = new Uint8Array(0);
@@ -198,4 +207,143 @@ Deno.test("D.5: a long query sets noBroadcast to stay out of the queues of Hashi
   // This program can pass it on, and does.
   f.router.onMessage(queryMessage({ flags, payload: new Uint8Array(2_000) }));
   equal(gossiped.length, 2);
+});
+
+function send(f, params, payload = NONE, sink = {}) {
+  return f.querySender.send("load", payload, { ...QUERY_DEFAULTS, ...params }, { ...SINK, ...sink });
+}
+
+const queryIn = ({ message }) => decodeQuery(message, 2, message.length);
+const takeTargets = (messages) => messages.splice(0).map(({ to }) => to).sort();
+
+Deno.test("a query waits for a named member that is leaving, but not for members with similar names", () => {
+  const f = partsFixture(["web", "web1", "web10"]);
+  f.table.setStatus(f.table.get("web1"), MemberStatus.leaving);
+  let asked;
+  send(f, { filterNodes: ["web1"] }, NONE, { onAsked: (names) => asked = names });
+  deepEqual(asked, ["web1"]);
+});
+
+Deno.test("a direct query is no longer retried for members that responded or failed", () => {
+  const f = modernFixture(["done", "failed", "slow"]);
+  send(f, { filterNodes: ["done", "failed", "slow"] });
+  const { lTime, id } = queryIn(f.sent[0]);
+  const receipt = ResponseFlag.ack | ResponseFlag.receipt;
+  for (const [from, flags] of [["done", 0], ["done", receipt], ["slow", receipt]]) {
+    f.collector.onResponse({ lTime, id, from, flags, payload: null });
+  }
+  f.fail("failed");
+  f.sent.length = 0;
+  f.clock.runFor(1_000);
+  deepEqual(new Set(takeTargets(f.sent)), new Set(["slow"]));
+});
+
+Deno.test("only the retry of a direct query is relayed, and it keeps the original payload", () => {
+  const f = modernFixture(["target", "relay"]);
+  const payload = ascii("v1");
+  send(f, { filterNodes: ["target"] }, payload);
+  payload.fill(0);
+  deepEqual(takeTargets(f.sent), ["target"]);
+  f.clock.runFor(f.options.memberlist.gossipIntervalMs);
+  deepEqual(queryIn(f.sent[0]).payload, ascii("v1"));
+  deepEqual(takeTargets(f.sent), ["relay", "target"]);
+});
+
+Deno.test("a long direct query is sent and retried over TCP until it is cancelled", () => {
+  const f = modernFixture(["a"]);
+  const running = send(f, { filterNodes: ["a"], isRequest: true }, new Uint8Array(4_000));
+  f.clock.runFor(500);
+  equal(f.streams.length, 1);
+  f.streams.shift().done();
+  f.clock.runFor(500);
+  equal(f.streams.length, 1);
+  running.cancel();
+  f.streams.shift().done(new Error("connection reset"));
+  f.clock.runFor(2_000);
+  deepEqual([f.streams, f.sent], [[], []]);
+});
+
+Deno.test("a request needs exactly one target, and only a direct request may exceed the query size limit", () => {
+  const f = modernFixture(["a", "b"]);
+  f.join("older", NONE);
+  throws(() => send(f, { filterNodes: ["a", "b"], isRequest: true }), { name: "StateError" });
+  for (const params of [{ filterNodes: ["a"] }, { filterNodes: ["older"], isRequest: true }]) {
+    throws(() => send(f, params, new Uint8Array(4_000)), { name: "SizeLimitError" });
+  }
+});
+
+Deno.test("a query in a burst goes directly to its live targets, but is gossiped in a large cluster", () => {
+  const f = modernFixture(["a", "b", "failed"]);
+  f.fail("failed");
+  const targetsOf = (params) => (send(f, params), takeTargets(f.sent).filter(Boolean));
+  deepEqual(targetsOf({}), []);
+  deepEqual(targetsOf({ isBurst: true }), ["a", "b"]);
+  deepEqual(targetsOf({ isBurst: true, filterNodes: ["b"] }), ["b"]);
+  for (let i = 0; i < 70; i++) f.join(`n${i}`);
+  deepEqual(targetsOf({ isBurst: true }), []);
+});
+
+const MIB = 1024 * 1024;
+
+function streamQueue() {
+  const clock = new SimClock();
+  const open = [];
+  const ends = [];
+  const queue = new StreamQueue({
+    clock,
+    memberlist: { sendLongUser: (to, _, done) => open.push({ to, done }) },
+  });
+  const add = (to, bytes = 1) =>
+    queue.add({ to, bytes, take: () => NONE, onEnd: (error) => ends.push(error) });
+  /** Completes each connection, including those that open as a result. */
+  const complete = () => {
+    while (open.length > 0) open.shift().done();
+  };
+  return { clock, open, ends, add, complete };
+}
+
+Deno.test("StreamQueue gives each member half of the free space, and regains the space of sent messages", () => {
+  const f = streamQueue();
+  const fill = (to) => Array.from({ length: 40 }, () => f.add(to, MIB)).filter(Boolean).length;
+  for (const round of [1, 2]) {
+    deepEqual(["a", "b", "c"].map(fill), [16, 8, 4]);
+    f.complete();
+    ok(f.ends.length < 28 * round, "the rate limit holds some messages back");
+    for (let i = 0; i < 10; i++) {
+      f.clock.runFor(1_000);
+      f.complete();
+    }
+    equal(f.ends.length, 28 * round);
+  }
+});
+
+Deno.test("StreamQueue limits the number of connections, and lets waiting members take turns", () => {
+  const f = streamQueue();
+  for (let round = 0; round < 2; round++) {
+    for (let i = 0; i < 24; i++) f.add(`n${i}`);
+    for (const to of "aabb") f.add(to);
+    equal(f.open.length, 24);
+    f.open.splice(0).forEach(({ done }) => done());
+    deepEqual(f.open.map(({ to }) => to), [..."abab"]);
+    f.complete();
+  }
+});
+
+Deno.test("StreamQueue gives up after three remote failures, but does not count local failures", () => {
+  const f = streamQueue();
+  const remote = new Error("connection reset");
+  f.add("a", MIB);
+  for (
+    const error of [
+      ...Array(40).fill(new TransportError("local", "too many open files")),
+      remote,
+      remote,
+      remote,
+    ]
+  ) {
+    deepEqual([f.open.length, f.ends], [1, []]);
+    f.open.shift().done(error);
+    f.clock.runFor(50);
+  }
+  deepEqual([f.open, f.ends], [[], [remote]]);
 });

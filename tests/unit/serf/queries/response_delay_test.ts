@@ -83,3 +83,21 @@ longTest(
     equal(cluster.world.network.counters.packetsOverflowed, 0);
   },
 );
+
+Deno.test("ResponseDelay releases a full queue every time it fills up", () => {
+  const delay = new ResponseDelay(new SimClock(), new SeededRandom(1), () => 1_000);
+  let answered = 0;
+  for (let i = 0; i < 600; i++) delay.schedule(10_000, () => answered++);
+  equal(answered, 512);
+});
+
+Deno.test("ResponseDelay: a steady stream of queries does not postpone the first answer", () => {
+  const clock = new SimClock();
+  const delay = new ResponseDelay(clock, new SeededRandom(1), () => 1_000);
+  let answered = 0;
+  for (let i = 0; i < 26; i++) {
+    delay.schedule(10_000, () => answered++);
+    clock.runFor(10);
+  }
+  ok(answered > 0);
+});
