@@ -7,6 +7,7 @@ import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 import { seeds } from "../support/size.ts";
+import { batchedEvent, eventLogFixture, logIdOf } from "../support/fakes/serf_parts.ts";
 
 const SIZE = 10;
 
@@ -238,4 +239,28 @@ Deno.test("direct events: a burst of long events needs few connections, even if 
   for (let i = 0; i < 100; i++) life.serf.userEvent(`e${i}`, new Uint8Array(5_000), false);
   ok(cluster.runUntil(() => heard(cluster).every(({ length }) => length === 100), 30_000));
   ok(counters.exchangesOpened - before < 300, `${counters.exchangesOpened - before} connections`);
+});
+
+Deno.test("direct events: a datagram has the latest event numbers of the two most recent other senders", () => {
+  const f = eventLogFixture(["a", "b", "c"]);
+  for (const [from, number] of [["a", 1], ["b", 1], ["c", 1], ["c", 2]]) f.receiveEvents(from, number);
+  f.eventLog.sender.send("e", null, false);
+  deepEqual(f.datagramsAfter(1)[0].heads.map(({ log, number }) => [log, number]), [[logIdOf("c"), 2], [
+    logIdOf("b"),
+    1,
+  ]]);
+});
+
+Deno.test("direct events: a reminder follows the last event, unless another member has announced that event", () => {
+  for (const [change, reminders] of [[{}, 0], [{ number: 1 }, 2], [{ log: logIdOf("b") }, 2]]) {
+    const f = eventLogFixture(["a", "b"]);
+    f.eventLog.sender.send("first", null, false);
+    const { id, lTime } = f.eventLog.sender.send("last", null, false);
+    f.datagramsAfter(1);
+    f.receive({
+      heads: [{ ...id, lTime, mergePoint: 0, start: 0, ageMs: 0, ...change }],
+      events: [batchedEvent("a", 1)],
+    });
+    equal(f.datagramsAfter(1_000).length, reminders, JSON.stringify(change));
+  }
 });

@@ -1,7 +1,7 @@
 /** Events reach a large cluster through relays. See protocol.md D.14. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { createLogMessage, encodeLogMessage } from "../../lib/serf/event_log/log_messages.ts";
-import { encodeUserEvent } from "../../lib/serf/events/event_messages.ts";
+import { createLogMessage, encodeLogMessage, FORWARDED } from "../../lib/serf/event_log/log_messages.ts";
+import { decodeUserEvent, encodeUserEvent } from "../../lib/serf/events/event_messages.ts";
 import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { SerfLife } from "../../lib/sim/serf_life.ts";
@@ -9,6 +9,8 @@ import { SimNode } from "../../lib/sim/sim_node.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 import { netSpread, spread } from "../lab/events/spread.ts";
 import { seeds, sized } from "../support/size.ts";
+import { batchedEvent, eventLogFixture } from "../support/fakes/serf_parts.ts";
+import { NodeStatus } from "../../lib/memberlist/state/node_state.ts";
 
 const PLAN = { size: sized(49, 100), condition: "healthy", events: 5, gapMs: 1_000, senders: Infinity };
 
@@ -182,4 +184,69 @@ Deno.test("relayed events: a newcomer gets an event before the relays have heard
     cluster.runFor(5);
     equal(node.countEvents("user", node.name), 1, node.name);
   }
+});
+
+const PEERS = Array.from({ length: 48 }, (_, i) => `n${i}`);
+
+Deno.test("relayed events: the sender avoids relays during every overload, and returns to them afterwards", () => {
+  const f = eventLogFixture(PEERS);
+  const isRelayed = () => {
+    const before = f.eventLog.sentByRoute.relayed;
+    f.eventLog.sender.send("e", null, false);
+    return f.eventLog.sentByRoute.relayed > before;
+  };
+  for (let round = 0; round < 2; round++) {
+    equal(isRelayed(), true);
+    for (let i = 1; i <= 60; i++) {
+      f.receive({ groups: FORWARDED, events: [batchedEvent("n0", 60 * round + i, 1_000)] });
+    }
+    equal(isRelayed(), false);
+    f.clock.runFor(5_000);
+  }
+});
+
+Deno.test("relayed events: a relay limits its forwarding during every flood, and counts what it refuses", () => {
+  const f = eventLogFixture(PEERS);
+  for (const round of [0, 1]) {
+    for (let i = 1; i <= 120; i++) f.receive({ groups: 7, events: [batchedEvent("n0", 120 * round + i)] });
+    const forwarded = f.datagramsAfter(5_000).filter(({ groups }) => groups === FORWARDED);
+    equal(forwarded.filter(({ to }) => to === forwarded[0].to).length, 100);
+    equal(f.metrics.valuesOf("serf.user_events.relays_refused").length, 20 * (round + 1));
+  }
+});
+
+for (const bytes of [10, 900]) {
+  Deno.test(`relayed events: each event of ${bytes} bytes goes to two relays per group, and the second copy is marked`, () => {
+    const f = eventLogFixture(PEERS, { userEventBytesMax: 1_000 });
+    const datagrams = [["first", 50], ["second", 1_000]].flatMap(([name, ms]) => {
+      f.eventLog.sender.send(name, new Uint8Array(bytes), false);
+      return f.datagramsAfter(ms);
+    });
+    const copies = datagrams.flatMap(({ to, isRepeat, events }) =>
+      events.map(({ message }, i) => ({
+        to,
+        isRepeat: isRepeat && i === 0,
+        name: decodeUserEvent(message, 1, message.length).name,
+      }))
+    );
+    const { groups } = datagrams[0];
+    for (const name of ["first", "second"]) {
+      const own = copies.filter((copy) => copy.name === name);
+      equal(new Set(own.map(({ to }) => to)).size, 2 * groups);
+      deepEqual(own.map(({ isRepeat }) => isRepeat), [
+        ...Array(groups).fill(false),
+        ...Array(groups).fill(true),
+      ]);
+    }
+  });
+}
+
+Deno.test("relayed events: members take turns as relays, except for suspected ones", () => {
+  const f = eventLogFixture(PEERS);
+  for (const name of PEERS.slice(0, 5)) f.memberlist.liveNode(name).status = NodeStatus.suspect;
+  for (let i = 0; i < 60; i++) {
+    f.eventLog.sender.send("e", null, false);
+    f.clock.runFor(1_000);
+  }
+  deepEqual(new Set(f.datagramsAfter(0).map(({ to }) => to)), new Set(PEERS.slice(5)));
 });

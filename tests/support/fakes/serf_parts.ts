@@ -16,6 +16,13 @@ import { FakeSink, makeNode, RecordingLogger } from "./serf.ts";
 import { encodeMeta } from "../../../lib/serf/members/tags.ts";
 import { NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import { RecordingMetrics } from "../recording_metrics.ts";
+import {
+  createLogMessage,
+  decodeLogMessage,
+  encodeLogMessage,
+} from "../../../lib/serf/event_log/log_messages.ts";
+import { encodeUserEvent } from "../../../lib/serf/events/event_messages.ts";
+import { createLogId } from "../../../lib/serf/event_log/log_id.ts";
 
 /** These values replace the defaults of {@linkcode makeEngine}. */
 export interface EngineOverrides {
@@ -194,4 +201,51 @@ export function modernFixture(names: string[], options: Partial<SerfOptionOverri
   };
   for (const name of ["me", ...names]) join(name);
   return { ...engine, ...parts, engine, metrics, sent, streams, delivered, world, join, fail };
+}
+
+/** An encoded event log message from "a" to "me". `fields` replace the defaults. */
+export function logMessage(fields): Uint8Array {
+  return encoded((writer) =>
+    encodeLogMessage(writer, { ...createLogMessage(), from: "a", to: "me", ...fields })
+  );
+}
+
+export const logIdOf = (sender: string) => createLogId(sender, new SeededRandom(1));
+
+/** An entry for the `events` of a {@linkcode logMessage}. Event 3 from "a" has the name "a3". */
+export function batchedEvent(sender: string, number: number, bytes = 0) {
+  const id = { log: logIdOf(sender), number, stamp: 0 };
+  const event = {
+    id,
+    lTime: BigInt(number),
+    name: sender + number,
+    payload: new Uint8Array(bytes),
+    coalesce: false,
+  };
+  return { ageMs: 0, message: encoded((writer) => encodeUserEvent(writer, event)) };
+}
+
+/** A {@linkcode modernFixture} that has joined its cluster, with helpers for event log messages. */
+export function eventLogFixture(names: string[], options: Partial<SerfOptionOverrides> = {}) {
+  const f = modernFixture(names, options);
+  f.eventLog.start(undefined);
+  f.eventLog.assumeMembership();
+  f.clock.runFor(10_000);
+  const take = (list, start) =>
+    list.splice(0).map(({ message, done }) => ({
+      ...decodeLogMessage(message, start, message.length),
+      done,
+    }));
+  const receive = (fields) => f.eventLog.onMessage(logMessage(fields), false);
+  return {
+    ...f,
+    receive,
+    receiveEvents: (from: string, ...numbers: number[]) =>
+      receive({ from, events: numbers.map((number) => batchedEvent(from, number)) }),
+    heard: () => f.delivered.map(({ name }) => name),
+    /** Advances the clock, and returns the datagrams that were sent since the last call. */
+    datagramsAfter: (ms: number) => (f.clock.runFor(ms), take(f.sent, 2)),
+    /** Advances the clock, and returns the TCP requests that were sent since the last call. */
+    requestsAfter: (ms: number) => (f.clock.runFor(ms), take(f.streams, 1)),
+  };
 }

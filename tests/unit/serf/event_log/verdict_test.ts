@@ -1,5 +1,10 @@
 import { judge, type Numbered, type Unnumbered } from "../../../../lib/serf/event_log/verdict.ts";
-import { equal } from "../../../support/assert.ts";
+import { deepEqual, equal } from "../../../support/assert.ts";
+import { makeEngine } from "../../../support/fakes/serf_parts.ts";
+import { createLogParts } from "../../../../lib/serf/event_log/log_parts.ts";
+import { continueEarlierRun } from "../../../../lib/serf/event_log/earlier_run.ts";
+import { POSITIONS_HEADER } from "../../../../lib/serf/event_log/position_lines.ts";
+import { ascii } from "../../../support/fakes/serf.ts";
 
 /** A node has restarted. Its floor lies between 1000 and 2000 ms, and its earlier run has delivered up to time 5. */
 const FLOOR = {
@@ -51,3 +56,19 @@ for (
     equal(judge({ ...COPY, ...change }, { ...FLOOR, isSet }), reason);
   });
 }
+
+Deno.test("without a snapshot, saved positions are used only by the node with exactly the same name", () => {
+  for (const node of ["me", "m", "me2"]) {
+    const engine = makeEngine();
+    const parts = createLogParts(engine);
+    const line = JSON.stringify({ node, clock: "9", joined: [7, 0, "3"], records: ["run"] });
+    const storage = { read: () => ascii(`${POSITIONS_HEADER}${line}\n`) };
+    const { records, discarded } = continueEarlierRun(
+      engine,
+      parts,
+      { ending: "none", eventTime: 0n },
+      storage,
+    );
+    deepEqual([parts.floor.cluster, records, discarded], node === "me" ? [7, ["run"], []] : [0, [], ["run"]]);
+  }
+});
