@@ -1,5 +1,5 @@
 /** The configuration of checks, as `serf validate` and a start see it. */
-import { deepEqual, equal, match, rejects } from "../../support/assert.ts";
+import { deepEqual, equal, match, rejects, throws } from "../../support/assert.ts";
 import { parseChecks } from "../../../lib/checks/check_spec.ts";
 import { checkFiles, findingText } from "../../../lib/daemon/validate/config_faults.ts";
 import { Host, WEB } from "./host.ts";
@@ -100,4 +100,38 @@ Deno.test("serf validate reports handlers that depend on a check, tags that leav
   match(await validate({ dns_addr: "8600" }), /Write it as "127.0.0.1:8600"$/);
   match(await validate({ dns_addr: ":7946" }), /Invalid DNS address: port 7946 is already used for gossip/);
   equal(await validate({ bind: "10.1.0.1", dns_addr: ":7946" }), "");
+});
+
+const HTTPS = { tags: { web: "443" }, http: "https://127.0.0.1/" };
+
+Deno.test("A check with an empty, oversized or mistyped value is refused, and the error names the key", () => {
+  const invalid = {
+    tags: [{}, "web", { "": "80" }, { web: "80", db: 5432 }],
+    http: [["http://a/"], "ftp://a/http://b", "http://a:0/"],
+    tcp: [80, "a b:80"],
+    command: [1],
+    explain: [1, " "],
+    name: [["a"], "x".repeat(65)],
+    headers: [{ A: 1 }, { Connection: "close" }],
+    tls_server_name: [1, "a b"],
+    tls_ca_file: [1, ""],
+  };
+  for (const [key, values] of Object.entries(invalid)) {
+    for (const value of values) {
+      throws(
+        () => parseChecks([{ ...HTTPS, [key]: value }], {}),
+        new RegExp(`'${key}' must be`),
+        `${key}: ${JSON.stringify(value)}`,
+      );
+    }
+  }
+});
+
+Deno.test("Any number of checks for one service get distinct names", () => {
+  deepEqual(parseChecks([WEB, WEB, WEB, WEB], {}).map(({ name }) => name), [
+    "web",
+    "web #2",
+    "web #3",
+    "web #4",
+  ]);
 });

@@ -4,6 +4,7 @@ import { guestView, HIDDEN } from "../../../lib/base/guest_view.ts";
 import { statusText } from "../../../lib/cli/diagnostics/status_text.ts";
 import { REPORT } from "../../../lib/report/report.ts";
 import { ended, Host, WEB } from "./host.ts";
+import { encodeProcessLine } from "../../../lib/base/process_line.ts";
 
 const TRACEBACK = ["Traceback (most recent call last):", '  File "/srv/shop/app.py"', "KeyError: 'URL'"];
 const LOG = "journalctl -u shop";
@@ -123,4 +124,80 @@ Deno.test("explain runs for a check that was already failing before a restart, a
   match(host.agent.hostServices.failureOf(["web"]), /fails/);
   host.agent.shutdown();
   equal(host.scripts.length, 0);
+});
+
+const processLine = (state, ageMs = 0) => encodeProcessLine({ state, ageMs, text: state });
+const checkOf = (host: Host) => host.agent.reporter.report().serviceChecks![0]!;
+
+Deno.test("explain is stopped every time it hangs", async () => {
+  const host = await failingHost();
+  await host.after(27_000);
+  deepEqual([runsOf(host), host.scripts.length], [3, 0]);
+});
+
+Deno.test("explain omits a line whose start was cut off, because it may end in an unredacted secret", async () => {
+  deepEqual(await print(await failingHost(), `token=${"s ".repeat(3_000)}\nlast\n`), ["last"]);
+});
+
+Deno.test("a failure is excused while a restarted process is starting, but not after a crash or for an old process", async () => {
+  const cases = [
+    [[processLine("running")], true],
+    [[processLine("stopped"), processLine("running")], true],
+    [["no process line", processLine("running")], true],
+    [[processLine("exited"), processLine("running")], undefined],
+    [[processLine("running", 30_000)], undefined],
+  ];
+  for (const [lines, isStarting] of cases) {
+    const host = await failingHost();
+    equal(checkOf(host).isStarting, undefined);
+    for (const [i, line] of lines.entries()) {
+      if (i > 0) await host.after(10_000);
+      await print(host, line);
+    }
+    equal(checkOf(host).isStarting, isStarting, lines.join());
+    equal(host.agent.hostServices.copies[0].state, isStarting ? "unknown" : "failing");
+  }
+});
+
+Deno.test("a process that keeps restarting is excused for only a minute", async () => {
+  const host = await failingHost();
+  const excused = [];
+  for (let i = 0; i < 8; i++) {
+    await print(host, processLine("running"));
+    excused.push(checkOf(host).isStarting);
+    await host.after(10_000);
+  }
+  deepEqual([excused[5], excused[7]], [true, undefined]);
+});
+
+Deno.test("a restart is excused until the check passes, even if the service has crashed before", async () => {
+  const host = await failingHost();
+  await print(host, processLine("exited"));
+  host.failing.clear();
+  await host.after(1_000);
+  equal(checkOf(host).explanation.process, "exited");
+  await host.after(5_000);
+  host.failing.add("web");
+  await host.after(2_000);
+  await print(host, processLine("running"));
+  host.failing.clear();
+  await host.after(1_000);
+  deepEqual([checkOf(host).status, checkOf(host).isStarting], ["failing", true]);
+});
+
+Deno.test("at startup, a failing check counts as starting only if it is required and has an explain command", async () => {
+  const host = new Host();
+  host.failing.add("web");
+  host.hanging.add(LOG);
+  await host.start({
+    checks: [{ ...WEB, explain: LOG }, { ...WEB, tags: { b: "" } }, {
+      ...WEB,
+      tags: { c: "" },
+      explain: LOG,
+      may_fail: true,
+    }],
+  });
+  await host.after(1_000);
+  deepEqual(host.agent.hostServices.copies.map(({ state }) => state), ["unknown", "failing", "standby"]);
+  deepEqual(new Set(host.runs), new Set(["web", LOG]));
 });

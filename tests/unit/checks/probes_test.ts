@@ -6,6 +6,8 @@ import { probe } from "../../../lib/checks/probes.ts";
 import type { StreamConnection } from "../../../lib/platform/platform.ts";
 import { nextTurn } from "../../lab/waiting.ts";
 import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
+import { findClosedCopies } from "../../../lib/checks/closed_copies.ts";
+import { Address } from "../../../lib/base/address.ts";
 
 /** @param pieces what each read returns. Afterwards, the server keeps the connection open and silent. */
 async function ask(pieces: Iterable<string | null>, http = "http://127.0.0.1/") {
@@ -64,4 +66,111 @@ Deno.test("An HTTP check sends the path and the host of its URL", async () => {
     81,
     "GET /a%20b?c=d HTTP/1.1\r\nHost: [::1]:81\r\nUser-Agent: serf-check\r\nAccept: */*\r\nConnection: close\r\n\r\n",
   ]);
+});
+
+/** Runs a check against a server that answers with `status`. */
+async function probeWith(check: object, status = 200) {
+  const platform = new FakePlatform();
+  const seen = {};
+  const streamFor = (key) => {
+    const pieces = [new TextEncoder().encode(`HTTP/1.1 ${status} X\r\n\r\n`)];
+    return Promise.resolve({
+      read: () => Promise.resolve(pieces.shift() ?? null),
+      write: (bytes) => seen[key] = new TextDecoder().decode(bytes),
+      close: () => seen.isClosed = true,
+    });
+  };
+  platform.dialStream = (host, port) => (seen.address = [host, port], streamFor("plain"));
+  platform.startTls = (_, tls) => (seen.tls = tls, streamFor("encrypted"));
+  const [spec] = parseChecks([{ tags: { web: "" }, ...check }], { readText: () => PEM });
+  seen.failure = await probe(
+    spec,
+    platform,
+    new AbortController().signal,
+    new BodyDiscarder(platform.clock, 1_000),
+  );
+  return seen;
+}
+
+const PEM = "-----BEGIN CERTIFICATE-----";
+
+Deno.test("An HTTPS check sends its request over TLS, and verifies the certificate as configured", async () => {
+  const cases = [
+    [{}, {}],
+    [{ tls_skip_verify: true }, { skipsVerify: true }],
+    [{ tls_server_name: "shop.test", tls_ca_file: "/ca.pem" }, { host: "shop.test", authorities: PEM }],
+  ];
+  for (const [options, expected] of cases) {
+    const { address, tls, plain, failure } = await probeWith({ http: "https://[::1]/", ...options });
+    deepEqual([address, plain, failure], [["::1", 443], undefined, ""]);
+    deepEqual(tls, { host: "::1", skipsVerify: false, authorities: "", ...expected });
+  }
+});
+
+Deno.test("An HTTP check sends the URL's credentials, and lets configured headers replace the default ones", async () => {
+  const headers = { host: "shop.test", "Connection-Id": "7" };
+  const { plain } = await probeWith({ http: "http://anna:p%40ss@127.0.0.1/", headers });
+  deepEqual(plain.match(/^(host|auth|connection).*/gim), [
+    "host: shop.test",
+    "Connection: close",
+    `Authorization: Basic ${btoa("anna:p@ss")}`,
+    "Connection-Id: 7",
+  ]);
+});
+
+Deno.test("An HTTP check blames a missing Host header only if it imitates a proxy and is redirected or rejected", async () => {
+  const proxy = { "X-Forwarded-Proto": "https" };
+  const cases = [[proxy, 300, true], [proxy, 403, true], [proxy, 404, false], [{}, 403, false], [
+    { ...proxy, Host: "a" },
+    403,
+    false,
+  ]];
+  for (const [headers, status, isBlamed] of cases) {
+    const { failure } = await probeWith({ http: "http://127.0.0.1/", headers }, status);
+    deepEqual([failure.includes(status), failure.includes("-host")], [true, isBlamed], failure);
+  }
+});
+
+Deno.test("A TCP check connects, and closes the connection without sending anything", async () => {
+  deepEqual(await probeWith({ tcp: ":5432" }), { address: ["127.0.0.1", 5432], isClosed: true, failure: "" });
+});
+
+Deno.test("A passing service counts as closed to clients only if this host's advertised address refuses it", async () => {
+  const find = (
+    {
+      open = ["127.0.0.1"],
+      own = "10.1.0.1",
+      state = "passing",
+      check = { tcp: ":80" },
+      error = "connect: connection refused",
+    },
+  ) => {
+    const specs = parseChecks([{ tags: { web: "80" }, ...check }], {});
+    return findClosedCopies(
+      { specs, copies: [{ service: "web", value: "80", state }] },
+      Address.fromHost("10.1.0.1", 7946),
+      {
+        interfaces: () => [{ host: "127.0.0.1" }, { host: own }],
+        dialStream: (host) =>
+          open.includes(host) ? Promise.resolve({ close() {} }) : Promise.reject(new Error(error)),
+      },
+    );
+  };
+  for (const tcp of ["127.0.0.1:80", "localhost:80"]) {
+    deepEqual(await find({ check: { tcp }, open: ["127.0.0.1", "localhost"] }), [{
+      service: "web",
+      address: "10.1.0.1:80",
+    }]);
+  }
+  const inconclusive = [
+    { open: ["127.0.0.1", "10.1.0.1"] },
+    { open: [] },
+    { own: "10.1.0.10" },
+    { state: "drained" },
+    { error: "i/o timeout" },
+    { check: { tcp: ":8080" } },
+    { check: { command: "true" } },
+    { check: { tcp: ":80", tags: { web2: "80" } } },
+  ];
+  for (const change of inconclusive) deepEqual(await find(change), [], JSON.stringify(change));
 });

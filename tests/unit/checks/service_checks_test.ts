@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import type { ScriptResult } from "../../../lib/platform/platform.ts";
 import { pass } from "../../support/fakes/platform.ts";
 import { DB, ended, Host, WEB } from "./host.ts";
+import { CheckState } from "../../../lib/checks/check_state.ts";
 
 const ROLE = new Map([["role", "x"]]);
 const NONE = new Map<string, string>();
@@ -279,4 +280,57 @@ Deno.test("After a leave, checks change no tag, and a drain is refused", async (
   host.failing.add("web");
   equal(await host.after(3_000), "web");
   await rejects(agent.hostServices.drain(true), /after Leave or Shutdown/);
+});
+
+Deno.test("A check's runs and failures add up, and its report says whether it has ever passed", async () => {
+  const host = new Host();
+  host.failing.add("web");
+  await host.start({ checks: [WEB] });
+  const countsAfter = async (ms) => {
+    await host.after(ms);
+    const [{ runs, failures, hasNotPassed }] = host.agent.reporter.report().serviceChecks;
+    return [runs, failures, hasNotPassed];
+  };
+  deepEqual(await countsAfter(2_500), [3, 3, true]);
+  host.failing.clear();
+  deepEqual(await countsAfter(2_000), [5, 3, undefined]);
+});
+
+Deno.test("Flapping is detected each time it happens, even on an agent that has run for days", () => {
+  const state = new CheckState("unknown", 0);
+  for (const startMs of [1e8, 2e8]) {
+    for (const atMs of [startMs - 60_000, startMs]) state.onResult("", 1, atMs);
+    const flaps = [1, 2, 3].map((i) => {
+      for (const failure of ["", "down"]) state.onResult(failure, 1, startMs + i);
+      return state.flapsAt(startMs + i);
+    });
+    deepEqual(flaps, [0, 0, 3]);
+  }
+});
+
+Deno.test("A slow check runs more often only while a deployment is observing its service", async () => {
+  const host = new Host();
+  await host.start({ checks: [WEB, DB].map((check) => ({ ...check, interval: "1h" })) });
+  for (let round = 0; round < 2; round++) {
+    await host.after(10_000);
+    host.runs.length = 0;
+    host.agent.hostServices.observe(["web"], 2_500);
+    await host.after(10_000);
+    deepEqual(host.runs, ["web", "web", "web", "web"]);
+  }
+});
+
+Deno.test("Saved results are used after a restart that takes half a minute, but not after a reboot with a similar uptime", async () => {
+  for (const reboots of [false, true]) {
+    const host = new Host();
+    const flags = { checks: [WEB], snapshotPath: "/s" };
+    await host.start(flags);
+    await host.after(1_000);
+    host.agent.shutdown();
+    await pass(host, 30_000);
+    if (reboots) host.bootedMs += 20_000;
+    host.hanging.add("web");
+    await host.start(flags);
+    equal(await host.after(0), reboots ? "" : "web");
+  }
 });

@@ -4,7 +4,11 @@ import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
 import { stateOf } from "../../../lib/report/service_state.ts";
 import { reportMetrics } from "../../../lib/http/report_metrics.ts";
 import { targetsOf } from "../../../lib/http/targets.ts";
+import { pass } from "../../support/fakes/platform.ts";
 import { DB, ended, Host, WEB } from "./host.ts";
+import { HostServices } from "../../../lib/checks/host_services.ts";
+import { parseChecks } from "../../../lib/checks/check_spec.ts";
+import { RecordingLogger } from "../../support/recording_logger.ts";
 
 const COPIES = [5003, 5001, 5002].map((port) => ({
   tags: { web: `${port}` },
@@ -162,3 +166,144 @@ for (const [what, isBridged, stop] of STOPS) {
     equal(await a.after(5_000), isBridged ? "web" : "");
   });
 }
+
+Deno.test("A drain does not affect a service or port that merely starts with its target", async () => {
+  const [a] = await cluster(
+    [{ web: "80" }, { web: "8080" }, { webmail: "81" }].map((tags) => ({ ...WEB, tags })),
+  );
+  await drain(a, true, "web=80");
+  deepEqual(a.tags, { web: "8080", webmail: "81" });
+  await drain(a, true, "web");
+  deepEqual(a.tags, { webmail: "81" });
+  await drain(a, true, "webmail");
+  await drain(a, false, "web");
+  deepEqual(a.tags, { web: "80;8080" });
+});
+
+Deno.test("A drain keeps its start time when it is repeated, and across a restart", async () => {
+  const [a] = await cluster([WEB, DB]);
+  const drains = () => a.agent.hostServices.checks.report().drains;
+  await drain(a, true, "web");
+  const [{ sinceMs }] = drains();
+  await a.after(10_000);
+  await drain(a, true, "web");
+  await drain(a, true);
+  a.agent.shutdown();
+  await a.start({ checks: [WEB, DB], snapshotPath: "/s" });
+  deepEqual(drains(), [{ target: "web", sinceMs }]);
+});
+
+Deno.test("A drain takes a service out of DNS only if it covers all the passing copies", async () => {
+  const [a] = await cluster([...COPIES, DB]);
+  const lost = () => a.agent.hostServices.tagsLostBy(["web=5001", "web=5002"]);
+  deepEqual(lost(), []);
+  a.failing.add("5003");
+  await a.after(3_000);
+  deepEqual(lost(), ["web"]);
+});
+
+Deno.test("A copy with several checks gets the lowest of their weights", async () => {
+  const [a] = await cluster([{ ...WEB, weight: 200 }, WEB, { ...WEB, weight: 150 }]);
+  deepEqual(a.agent.hostServices.copies.map(({ weight }) => weight), [150]);
+});
+
+/** Starts checks without an agent, whose deployer would replace the test's holds. */
+async function standalone(checks: readonly Record<string, unknown>[]) {
+  const host = new Host();
+  const history: string[] = [];
+  const services = new HostServices({
+    platform: host,
+    logger: new RecordingLogger(),
+    publish: () => Promise.resolve(),
+    record: (change, name) => history.push(`${change} ${name}`),
+    requireAlive() {},
+    onUndrain() {},
+  }, "");
+  await services.open(parseChecks(checks, host.files));
+  services.start();
+  const fail = (...commands: string[]) => {
+    for (const command of commands) host.failing.add(command);
+    return pass(host, 3_000);
+  };
+  await pass(host, 1_000);
+  return { services, history, fail };
+}
+
+Deno.test("A hold covers only its targets, spares its exceptions, and counts as a drain if any hold drains", async () => {
+  const { services } = await standalone([WEB, DB]);
+  const cases = [
+    [[{ targets: ["web", "other"], failure: "" }], ["drained", "passing"]],
+    [[{ targets: [""], except: ["web"], failure: "broken" }], ["passing", "failing"]],
+    [[{ targets: [""], failure: "broken" }, { targets: ["db"], failure: "" }], ["failing", "drained"]],
+  ];
+  for (const [holds, states] of cases) {
+    await services.hold(holds);
+    deepEqual(services.copies.map(({ state }) => state), states);
+    deepEqual(
+      ["web", "db"].map((name) => services.failureOf([name, "other"])),
+      states.map((state) => state === "failing" ? "broken" : ""),
+    );
+    equal(services.checks.report().isHeld ?? false, states.includes("drained"));
+  }
+});
+
+Deno.test("A deployment excuses only the failures of its own services that began after it did", async () => {
+  const { services, fail } = await standalone([...COPIES, DB]);
+  await fail("5001");
+  await services.hold([], { deploying: ["web"], failed: [] });
+  await fail("5002", "db");
+  await services.hold([], { deploying: ["web", "other"], failed: [] });
+  deepEqual(services.copies.filter(({ isAtWork }) => isAtWork).map(({ value }) => value), ["5002"]);
+});
+
+Deno.test("A check that fails during a hold enters the history only when the hold ends", async () => {
+  const { services, history, fail } = await standalone([...COPIES, DB, PRIMARY]);
+  await services.hold([{ targets: ["web", "primary"], failure: "" }]);
+  await fail("5003", "db", "primary");
+  await services.hold([{ targets: ["web"], failure: "" }]);
+  deepEqual(history.splice(0), ["check-failed db"]);
+  await services.hold([]);
+  deepEqual(history, ["check-failed web"]);
+});
+
+Deno.test("A reload records only the services that it removes, and their drains can still be ended", async () => {
+  const { services, history } = await standalone([WEB, DB, PRIMARY]);
+  await services.drain(true, ["db", "web"]);
+  history.length = 0;
+  services.checks.replace(parseChecks([WEB, PRIMARY], {}), new Map());
+  deepEqual(await services.drain(false, ["db"]), []);
+  deepEqual(history, ["service-removed db", "undrained db"]);
+  await rejects(services.drain(false, ["db"]), /no service 'db'/);
+});
+
+Deno.test("A shutdown fails a rerun of the checks, and keeps a drain that was about to end", async () => {
+  const { services } = await standalone([WEB, DB]);
+  await services.drain(true, ["db"]);
+  const rerun = services.rerunChecks(["web"]);
+  const undrain = services.drain(false);
+  services.stop(false);
+  await rejects(undrain, /stays drained/);
+  match((await rerun)[0].failure, /interrupted/);
+});
+
+Deno.test("After a restart, each check gets its own saved result, unless its tags have changed", async () => {
+  const checks = [WEB, { ...WEB, command: "disk" }, { ...DB, name: "db" }];
+  const [a] = await cluster(checks);
+  a.failing.add("disk");
+  await a.after(10_000);
+  const results = () =>
+    a.agent.reporter.report().serviceChecks.map(({ status, sinceMs, reason }) => ({
+      status,
+      sinceMs,
+      reason,
+    }));
+  const before = results();
+  a.agent.shutdown();
+  for (const { command } of checks) a.hanging.add(command);
+  await a.start({
+    checks: checks.with(2, { ...checks[2], tags: { ...DB.tags, replica: "" } }),
+    snapshotPath: "/s",
+  });
+  deepEqual(results().slice(0, 2), before.slice(0, 2));
+  equal(results()[2].status, "unknown");
+});

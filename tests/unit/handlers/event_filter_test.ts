@@ -1,5 +1,7 @@
 import { deepEqual, equal } from "../../support/assert.ts";
 import { acceptsEvent, parseEventFilters } from "../../../lib/handlers/event_filter.ts";
+import { namesEvent } from "../../../lib/handlers/event_handler.ts";
+import { parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
 
 Deno.test("parseEventFilters() accepts a comma list; an empty one matches all events", () => {
   deepEqual(parseEventFilters(""), [{ kind: "*", name: "" }]);
@@ -52,5 +54,12 @@ Deno.test("acceptsEvent() compares the names of user events and queries only", (
     false,
     false,
     false,
+  ]);
+});
+
+Deno.test("namesEvent() needs a user filter with exactly the event's name", () => {
+  const handler = parseEventHandler("user:deploy,query:load,user=x");
+  deepEqual(["deploy", "dep", "deploy-docs", "load", ""].filter((name) => namesEvent(handler, name)), [
+    "deploy",
   ]);
 });

@@ -387,3 +387,68 @@ Deno.test("a failed script's arguments are masked in the report, but not in the 
   );
   equal(fixture.handlers.reports()[0].lastLine, "cannot open ... for ... as ...");
 });
+
+Deno.test("EventHandlers does not run a handler whose tag value only shares a prefix with the node's", () => {
+  const fixture = new Fixture(...["we", "web", "webmail"].map((role) => ({ command: role, tags: { role } })));
+  fixture.cluster.set("me", { tags: { role: "web" } });
+  fixture.handlers.onEvent(userEvent("deploy"));
+  deepEqual(fixture.running, ["web"]);
+});
+
+Deno.test("EventHandlers.replace() drops the queue of a script that is replaced by one with a similar name", async () => {
+  for (const script of ["deploy-v2", "dep"]) {
+    const fixture = new Fixture("user=deploy");
+    for (const name of ["first", "second"]) fixture.handlers.onEvent(userEvent(name));
+    fixture.handlers.replace([parseEventHandler(`user=${script}`)]);
+    await fixture.end(fixture.script);
+    deepEqual([fixture.running, fixture.handlers.names()], [[], [script]]);
+  }
+});
+
+Deno.test("EventHandlers adds up a script's failures, and only a success for the same event resolves one", async () => {
+  const fixture = new Fixture("user=x");
+  let notified = 0;
+  fixture.handlers.onFailure = () => notified++;
+  const run = async (name: string, failure?: string) => {
+    fixture.handlers.onEvent(userEvent(name));
+    await fixture.end(fixture.script, failure);
+    const [{ failures, unresolved }] = fixture.handlers.reports();
+    return [failures, unresolved?.event];
+  };
+  deepEqual(await run("deploy-docs", "exit status 1"), [1, "user:deploy-docs"]);
+  deepEqual(await run("deploy", "exit status 1"), [2, "user:deploy"]);
+  deepEqual(await run("deploy"), [2, "user:deploy-docs"]);
+  deepEqual(await run("deploy-docs"), [2, undefined]);
+  equal(notified, 2);
+});
+
+Deno.test("EventHandlers runs a 'once' handler for only its share of the events, and other handlers for all", () => {
+  const fixture = new Fixture({ command: "one", once: true, parallel: 20 }, { command: "all", parallel: 20 });
+  fixture.cluster.set("other");
+  for (let lTime = 1; lTime <= 20; lTime++) fixture.handlers.onEvent(userEvent("deploy", "", lTime));
+  const { one, all } = Object.groupBy(fixture.running, (text) => text);
+  ok(one.length < 20);
+  equal(all.length, 20);
+});
+
+Deno.test("EventHandlers.close() releases waiting queries, and claims no new ones", () => {
+  const fixture = new Fixture("x");
+  let claims = 0;
+  const query = { ...queryEvent("load"), claim: () => claims++, release: () => claims-- };
+  for (const event of [userEvent("busy"), query, query]) fixture.handlers.onEvent(event);
+  equal(claims, 2);
+  fixture.handlers.close();
+  fixture.handlers.onEvent(query);
+  equal(claims, 0);
+});
+
+Deno.test("EventHandlers runs a script only if its only_if succeeds, and never responds with the output of only_if", async () => {
+  for (const [failure, running] of [[undefined, ["x"]], ["exit status 99", []], ["exit status 1", []]]) {
+    const fixture = new Fixture({ command: "x", only_if: "needed" });
+    const responses = [];
+    fixture.handlers.onEvent(queryEvent("load", (payload) => responses.push(payload)));
+    fixture.script.print("checking");
+    await fixture.end(fixture.script, failure);
+    deepEqual([fixture.running, responses], [running, []]);
+  }
+});

@@ -11,6 +11,13 @@ import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { decodeText, encodeText } from "../../../lib/wire/text.ts";
 import { FakePlatform, inTime, pass, settle } from "../../support/fakes/platform.ts";
+import { Fixture } from "./fixture.ts";
+import { userEvent } from "./handler_events.ts";
+import { DroppedRuns } from "../../../lib/handlers/dropped_runs.ts";
+import { RecordingLogger } from "../../support/recording_logger.ts";
+import { RecordingMetrics } from "../../support/recording_metrics.ts";
+import { SimClock } from "../../../lib/sim/sim_clock.ts";
+import { SavedEvents } from "../../../lib/handlers/saved_events.ts";
 
 type Disks = ReadonlyMap<string, SimDisk>;
 
@@ -355,4 +362,52 @@ Deno.test("a record keeps every byte of an event, and damaged records are counte
     ...Object.keys(records[0]).map((key) => ({ ...records[0], [key]: {} })),
   ];
   deepEqual(decodeRecords([...damaged, ...records]), { waiting, malformed: damaged.length });
+});
+
+Deno.test("a large event evicts as many runs as it needs from the longest queue, even during a shutdown", () => {
+  const { handlers } = new Fixture("user:a=a", "user:b=b");
+  const dropped: string[] = [];
+  handlers.dropped.onDropped = ({ command }) => dropped.push(command);
+  const bytes = new Uint8Array(3_000_000);
+  const send = (name, mb) =>
+    handlers.onEvent({ ...userEvent(name), payload: bytes.subarray(0, mb * 1_000_000) });
+  // The first event of each script starts at once, so it takes no space.
+  for (const name of "a".repeat(17) + "b") send(name, 1);
+  deepEqual(dropped, []);
+  send("b", 3);
+  deepEqual(dropped.splice(0), [..."aaa"]);
+  handlers.close();
+  send("b", 2);
+  deepEqual(dropped, [..."aa"]);
+});
+
+Deno.test("during a long overload, dropped runs are logged once per interval, and the counts add up", () => {
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
+  const metrics = new RecordingMetrics();
+  const dropped = new DroppedRuns(clock, logger, metrics);
+  for (let second = 0; second < 30; second++) {
+    dropped.add("x", "a", "full");
+    dropped.flushLogThrottled();
+    clock.runFor(1_000);
+  }
+  deepEqual(logger.lines.map((line) => Number(/\d+/.exec(line))), [1, 9, 10, 10]);
+  equal(metrics.valuesOf("agent.handlers.dropped").length, 30);
+});
+
+Deno.test("a late reply from the disk does not start a run that has already started or was cancelled", () => {
+  const clock = new SimClock();
+  const syncs = [];
+  const saved = new SavedEvents(
+    { restored: [], sync: (done) => syncs.push(done) },
+    clock,
+    new RecordingLogger(),
+  );
+  const started = [];
+  saved.recordStart(undefined, "x", () => started.push("timed out"));
+  const cancel = saved.recordStart(undefined, "x", () => started.push("cancelled"));
+  cancel();
+  clock.runFor(10_000);
+  for (const done of syncs) done();
+  deepEqual(started, ["timed out"]);
 });

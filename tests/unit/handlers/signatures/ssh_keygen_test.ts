@@ -2,7 +2,7 @@
 import { readSignersFile } from "../../../../lib/handlers/signatures/signers_file.ts";
 import { findSigner } from "../../../../lib/handlers/signatures/ssh_keygen.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { equal, rejects } from "../../../support/assert.ts";
+import { deepEqual, equal, match, rejects } from "../../../support/assert.ts";
 
 const KEY = "AAAAC3Nz";
 const FAILS = { failure: "exit status 255" };
@@ -64,4 +64,11 @@ Deno.test("findSigner refuses a signature if ssh-keygen is too old, crashes or t
 Deno.test("findSigner rejects a manifest that was converted to CRLF, and says so", async () => {
   const answers = { "check-novalidate": ({ input }) => input.includes(0x0d) ? FAILS : {} };
   await rejects(signerOf(answers, { manifest: "a\r\n" }), /converted to CRLF/);
+});
+
+Deno.test("A signers file may have indentation, comments and CRLF line endings, and a line without a key is skipped", () => {
+  const text = `  # old ssh-ed25519 ${KEY}\r\n\r\n  "anna b,bob" ssh-ed25519 ${KEY}\r\ncarl\r\n`;
+  const { entries, warning } = readSignersFile("/signers", { readText: () => text });
+  deepEqual(entries.map(({ principals }) => principals), [["anna b", "bob"]]);
+  match(warning, /^line 4 /);
 });

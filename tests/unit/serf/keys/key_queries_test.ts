@@ -156,3 +156,12 @@ Deno.test("D.7: a query whose name only starts like a key request gets no answer
   }
   deepEqual([f.sent, keyring.list()], [[], [key(1)]]);
 });
+
+Deno.test("only the removal of a key waits for a warning, and includes it in the response", () => {
+  const f = partsFixture([], {}, { keyring: new Keyring([key(1)]) });
+  f.keys.warningOnRemoval = (_key, done) => done("still in use");
+  deepEqual(["install-key", "remove-key"].map((verb, id) => ask(f, verb, request(key(2)), id).message), [
+    "",
+    "still in use",
+  ]);
+});
