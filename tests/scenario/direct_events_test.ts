@@ -264,3 +264,16 @@ Deno.test("direct events: a reminder follows the last event, unless another memb
     equal(f.datagramsAfter(1_000).length, reminders, JSON.stringify(change));
   }
 });
+
+Deno.test("direct events: a burst that exceeds a packet is announced to every member, and then once more", () => {
+  const f = eventLogFixture([..."abcd"]);
+  for (let i = 0; i < 10; i++) f.eventLog.sender.send("e", new Uint8Array(400), false);
+  for (const ms of [1, f.options.memberlist.gossipIntervalMs]) {
+    deepEqual(f.datagramsAfter(ms).map(({ to, heads }) => to + heads[0].number).sort(), [
+      "a10",
+      "b10",
+      "c10",
+      "d10",
+    ]);
+  }
+});

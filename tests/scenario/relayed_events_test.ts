@@ -250,3 +250,21 @@ Deno.test("relayed events: members take turns as relays, except for suspected on
   }
   deepEqual(new Set(f.datagramsAfter(0).map(({ to }) => to)), new Set(PEERS.slice(5)));
 });
+
+Deno.test("relayed events: a relay also gossips an event if it refuses the datagram or cannot reach its group", () => {
+  for (const [groups, isUnreached, gossiped] of [[7, false, 0], [7, true, 1], [2, false, 1]]) {
+    const f = eventLogFixture(PEERS);
+    f.memberlist.unreached.has = () => isUnreached;
+    f.receive({ groups, events: [batchedEvent("n0", 1)] });
+    equal(f.broadcasts.depth("event"), gossiped);
+  }
+});
+
+Deno.test("relayed events: events that bypassed the relays are all announced, even if that takes several datagrams", () => {
+  const f = eventLogFixture(PEERS);
+  for (const name of PEERS) f.receiveEvents(name, 1);
+  equal(
+    new Set(f.datagramsAfter(1_000).flatMap(({ heads }) => heads.map(({ log }) => log))).size,
+    PEERS.length,
+  );
+});

@@ -10,8 +10,14 @@ import {
   logIdOf,
   logMessage,
   makeEngine,
+  modernFixture,
 } from "../../../support/fakes/serf_parts.ts";
-import { decodeLogMessage } from "../../../../lib/serf/event_log/log_messages.ts";
+import { createLogMessage, decodeLogMessage } from "../../../../lib/serf/event_log/log_messages.ts";
+import { createLogParts } from "../../../../lib/serf/event_log/log_parts.ts";
+import { continueEarlierRun } from "../../../../lib/serf/event_log/earlier_run.ts";
+import { PositionFile } from "../../../../lib/serf/event_log/position_file.ts";
+import { EventIntake } from "../../../../lib/serf/event_log/event_intake.ts";
+import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
 
 const EVENT = { type: "user", name: "e", payload: null, coalesce: false };
 
@@ -285,4 +291,111 @@ Deno.test("a shutdown sends and acknowledges the unsent events, and then sends n
   ok(f.sent.every(({ message }) => message.length <= 1_400));
   deepEqual([f.datagramsAfter(0).flatMap(namesIn), acknowledged], [names, names]);
   deepEqual([f.datagramsAfter(5_000), f.requestsAfter(0)], [[], []]);
+});
+
+/** Starts an event log that saves its positions on `disk`. */
+function startOn(disk: SimDisk) {
+  const { engine, clock, delivered } = modernFixture(["a"]);
+  const parts = createLogParts(engine);
+  const storage = disk.open();
+  const earlier = continueEarlierRun(engine, parts, { ending: "stopped", eventTime: 0n }, storage);
+  const file = new PositionFile(engine, parts, storage, earlier, () => {});
+  const intake = new EventIntake(engine, parts);
+  if (!parts.floor.isSet) parts.floor.resume(1);
+  clock.runFor(1_000);
+  /** Waits until all gaps are reported. @returns the names of the events that were delivered. */
+  const receive = (...numbers: number[]) => {
+    const events = numbers.map((number) => batchedEvent("a", number));
+    intake.onMessage({ ...createLogMessage(), from: "a", events }, Infinity);
+    clock.runFor(6_000);
+    return delivered.splice(0).map(({ name }) => name);
+  };
+  return { ...parts, file, clock, eventClock: engine.eventClock, receive };
+}
+
+for (const isRewritten of [false, true]) {
+  Deno.test(`after a restart from ${isRewritten ? "a rewritten" : "an appended"} position file, only undelivered events are delivered`, () => {
+    const disk = new SimDisk();
+    const first = startOn(disk);
+    deepEqual(first.receive(1, 3, 7), ["a1", "a3", "a7"]);
+    first.delivery.addPlain({ ...EVENT, name: "a8", lTime: 8n }, true);
+    deepEqual(first.receive(5), ["a5", "a8"]);
+    first.newest.onDelivered("deploy", { log: 1, number: 1, stamp: 9 });
+    if (isRewritten) first.file.outdate();
+    first.file.stop();
+    const second = startOn(disk);
+    equal(second.store.lacking.size, 1);
+    deepEqual(second.receive(...range(9)), ["a2", "a4", "a6", "a9"]);
+    equal(second.newest.onDelivered("deploy", { log: 2, number: 1, stamp: 8 }), false);
+  });
+}
+
+Deno.test("the position file is compacted every time it grows too large, and keeps the highest Lamport time", () => {
+  const disk = new SimDisk();
+  const { file, clock, eventClock } = startOn(disk);
+  eventClock.witness(99n);
+  for (const i of range(40)) {
+    file.append("x".repeat(30_000));
+    file.onTime(BigInt(100 - i));
+    clock.runFor(1_000);
+    ok(disk.content.length < 400_000);
+  }
+  file.stop();
+  equal(startOn(disk).floor.earlierTime, 99n);
+});
+
+Deno.test("a burst is backed up in batches that fit in a TCP message, and the receiver delivers them", () => {
+  const [f, keeper] = [eventLogFixture(["a"]), eventLogFixture(["a"])];
+  const names = range(400).map(String);
+  for (const name of names) f.eventLog.sender.send(name, new Uint8Array(400), false);
+  for (let i = 0; i < 10; i++) {
+    for (const { events, done } of f.requestsAfter(20)) {
+      const request = logMessage({ events });
+      ok(request.length < 64 * 1024);
+      done(keeper.eventLog.onMessage(request, true).slice());
+    }
+  }
+  keeper.eventLog.stop();
+  deepEqual(keeper.heard(), names);
+});
+
+Deno.test("a member with only older peers sends each event to one of them at once, and never runs out of backlog space", () => {
+  const f = eventLogFixture([]);
+  f.join("older", new Uint8Array(0));
+  let acknowledged = 0;
+  for (let i = 0; i < 5_000; i++) {
+    f.eventLog.sender.send("e", new Uint8Array(450), false, () => acknowledged++);
+    f.clock.runFor(1);
+  }
+  deepEqual([acknowledged, f.sent.length], [5_000, 5_000]);
+});
+
+Deno.test("a sender starts a new log if another member claims a higher event number for the current one", () => {
+  const f = eventLogFixture(["a"]);
+  const { log } = f.eventLog.sender.send("first", null, false).id;
+  f.receive({ heads: [{ ...headOf("me", 9), log }] });
+  const { id } = f.eventLog.sender.send("second", null, false);
+  deepEqual([id.log === log, id.number, f.heard()], [false, 1, ["first", "second"]]);
+});
+
+Deno.test("a message with more entries than the protocol allows is refused", () => {
+  const f = eventLogFixture(["a"]);
+  throws(() => fetchFrom(f, Array(257).fill(["a", 1, 1])), { name: "WireError" });
+});
+
+Deno.test("a log summary in an ack or a push/pull causes a comparison only if the logs differ", () => {
+  for (const isWhole of [false, true]) {
+    const [f, peer] = [eventLogFixture(["a"]), eventLogFixture(["a"])];
+    const compare = () => {
+      const summary = peer.eventLog.summary(isWhole).slice();
+      f.eventLog.onSummary("a", summary);
+      return [f.eventLog.isLevelWith({ summary }), f.requestsAfter(100).length];
+    };
+    for (const number of range(8)) {
+      for (const each of [f, peer]) each.receiveEvents("a", number);
+      deepEqual(compare(), [true, 0]);
+    }
+    peer.receiveEvents("a", 9);
+    deepEqual(compare(), [false, 1]);
+  }
 });

@@ -180,3 +180,16 @@ Deno.test("saved positions are read up to the first damaged line", () => {
   }
   deepEqual(parsePositions(textOf(good).replace("events 1", "events 2")), []);
 });
+
+Deno.test("a log with 64 gaps refuses an event that would split one, but accepts one at a gap's edge", () => {
+  const log = createLog();
+  for (let i = 1; i <= 64; i++) add(log, 4 * i);
+  deepEqual([add(log, 2), add(log, 1), add(log, 7), log.gaps.length], [false, true, true, 64]);
+});
+
+Deno.test("skipping part of a gap leaves the rest of it missing", () => {
+  const log = createLog();
+  add(log, 5);
+  log.skip(2, log.last);
+  deepEqual([1, 2, 3, 4, 5].filter((number) => log.lacks(number)), [3, 4]);
+});

@@ -72,3 +72,44 @@ Deno.test("without a snapshot, saved positions are used only by the node with ex
     deepEqual([parts.floor.cluster, records, discarded], node === "me" ? [7, ["run"], []] : [0, [], ["run"]]);
   }
 });
+
+const PARTNER = { lTime: 5n, cluster: 7, listsThisNode: false, hasEvents: true, join: "skips" };
+
+/** A node that joined cluster 7 at 100 s, when the Lamport time was 5. */
+function joined() {
+  const engine = makeEngine();
+  const { floor } = createLogParts(engine);
+  floor.start(0n);
+  engine.eventClock.witness(20n);
+  engine.clock.runFor(100_000);
+  floor.onPushPull(PARTNER);
+  engine.clock.runFor(100_000);
+  /** The verdicts for an event that comes from its log, and for its copy in a push/pull. */
+  const verdicts = (
+    atMs,
+    lTime,
+  ) => [judge({ ...NUMBERED, atMs, lTime }, floor), judge({ ...COPY, lTime }, floor)];
+  return { floor, verdicts };
+}
+
+Deno.test("a second join skips the earlier events of another cluster, but not those of the node's own cluster", () => {
+  for (const [cluster, expected] of [[7, "afterFloor"], [3, "beforeFloor"], [9, "beforeFloor"]]) {
+    const { floor, verdicts } = joined();
+    floor.onPushPull({ ...PARTNER, cluster, lTime: 20n });
+    deepEqual([floor.cluster, ...verdicts(150_000, 10n)], [Math.min(7, cluster), expected, expected]);
+  }
+});
+
+Deno.test("an event from before the join is skipped, even if the first contact's Lamport clock was behind", () => {
+  for (const [atMs, expected] of [[90_000, "beforeFloor"], [110_000, "afterFloor"]]) {
+    const { floor, verdicts } = joined();
+    floor.onDated({ atMs, lTime: 8n });
+    deepEqual(verdicts(atMs, 8n), [expected, expected]);
+  }
+});
+
+Deno.test("the events of an evicted log are not accepted again", () => {
+  const { floor, verdicts } = joined();
+  floor.onForgotten({ atMs: 150_000, lTime: 10n });
+  deepEqual([verdicts(151_000, 10n)[0], verdicts(151_000, 11n)[0]], ["beforeFloor", "afterFloor"]);
+});
