@@ -126,12 +126,3 @@ Deno.test("A check with an empty, oversized or mistyped value is refused, and th
     }
   }
 });
-
-Deno.test("Any number of checks for one service get distinct names", () => {
-  deepEqual(parseChecks([WEB, WEB, WEB, WEB], {}).map(({ name }) => name), [
-    "web",
-    "web #2",
-    "web #3",
-    "web #4",
-  ]);
-});

@@ -91,8 +91,8 @@ Deno.test("Delivery: unnumbered events are flushed every time their queue fills 
 
 Deno.test("events that are addressed to another node are ignored, even if its name is similar", () => {
   const f = eventLogFixture(["a"]);
-  for (const [i, to] of ["me", "m", "me2"].entries()) f.receive({ to, events: [batchedEvent("a", i + 1)] });
-  deepEqual(f.heard(), ["a1"]);
+  for (const to of ["me", "m", "me2"]) f.receive({ to, events: [batchedEvent(`for ${to} #`, 1)] });
+  deepEqual(f.heard(), ["for me #1"]);
 });
 
 Deno.test("a batch with an oversized or mistyped event is refused, but the events before it are delivered", () => {
