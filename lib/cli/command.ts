@@ -70,7 +70,7 @@ export function defineCommand<P extends ClientPlatform = ClientPlatform>(
       } catch (error) {
         const line = error instanceof FlagError
           ? flagErrorLine(spec, error)
-          : error instanceof UsageFailure && strayFlagLine(spec, flags!);
+          : error instanceof UsageFailure && strayFlagLine(spec, flags!, error.message);
         if (line) {
           platform.ui.err(`${line}\n`);
         } else if (error instanceof FlagError) {

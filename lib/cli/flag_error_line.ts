@@ -1,6 +1,6 @@
 /** Reports a wrong flag in one line, without the help text. The commands that HashiCorp's Serf also has keep its output. */
 import { nearestWord } from "../base/spelling.ts";
-import { type FlagError, type ParsedFlags, unknownFlag } from "./flags.ts";
+import { FlagError, type ParsedFlags } from "./flags.ts";
 import type { CommandSpec } from "./help.ts";
 
 const HASHICORP_COMMANDS =
@@ -15,17 +15,24 @@ export function flagErrorLine({ name }: CommandSpec, { message, advice }: FlagEr
 }
 
 /**
- * A misspelled flag after an argument is parsed as another argument, so the command complains about their number. A word
- * that resembles no flag is more likely part of an unquoted payload, and may be a secret.
+ * A misspelled flag after an argument is parsed as another argument, so the command complains about their number. That
+ * complaint stays, because the word can also be part of an unquoted payload. A word that resembles no flag is not quoted,
+ * because it may be a secret.
  */
 export function strayFlagLine(
   spec: CommandSpec,
   { rest, hasDoubleDash, flagsInRest }: ParsedFlags,
+  complaint: string,
 ): string | undefined {
   if (hasDoubleDash || flagsInRest.length > 0) return undefined;
   const known = spec.flags.map(({ name }) => name);
-  const name = rest.flatMap((arg) => /^--?([a-z][\w-]*)(?:=|$)/.exec(arg)?.[1] ?? []).find((word) =>
-    nearestWord(word, known) !== undefined
-  );
-  return name === undefined ? undefined : flagErrorLine(spec, unknownFlag(name, spec.flags));
+  for (const word of rest.flatMap((arg) => /^--?([a-z][\w-]*)(?:=|$)/.exec(arg)?.[1] ?? [])) {
+    const meant = nearestWord(word, known);
+    if (meant === undefined) continue;
+    return flagErrorLine(
+      spec,
+      new FlagError(complaint.replace(/\.$/, "") || "Wrong arguments", `Is -${word} a typo for -${meant}?`),
+    );
+  }
+  return undefined;
 }

@@ -228,7 +228,7 @@ function splitFlag(arg: string): [name: string, inline: string | undefined] {
 }
 
 /** Returns the error for an unknown flag. For `-h=x`, the message is empty, so that only the help is printed. */
-export function unknownFlag(name: string, specs: readonly FlagSpec[]): FlagError {
+function unknownFlag(name: string, specs: readonly FlagSpec[]): FlagError {
   if (name === "h" || name === "help") return new FlagError("");
   // The value ends up in the name if the space is quoted, as in `"-encrypt KEY"`, or is a special space pasted from a
   // web page.

@@ -9,16 +9,20 @@ async function run(line: string): Promise<[code: number, out: string, err: strin
 
 Deno.test("a command that HashiCorp's Serf lacks reports a wrong flag in one line", async () => {
   const typo = "flag provided but not defined: -obsrve. Did you mean -observe?";
+  const tooMany = "Too many command line arguments. Only a name and payload must be specified.";
   const errors = {
     "rollout -obsrve=1s deploy v1": typo,
-    "rollout deploy v1 -obsrve=s3cret": typo,
-    "rollback deploy v1 --obsrve 1s": typo,
+    "rollout deploy v1 -obsrve=s3cret": `${tooMany} Is -obsrve a typo for -observe?`,
+    "rollout run git fetch --tags": `${tooMany} Is -tags a typo for -tag?`,
+    "rollback deploy v1 --obsrve 1s":
+      "Too many arguments. Specify an event name and at most one version. Is -obsrve a typo for -observe?",
     "rollout -wait=1d":
       'invalid value "1d" for flag -wait: parse error. Use a duration such as 30s, 5m or 1h.',
     "app logs -since=2":
       'invalid value "2" for flag -since: parse error. Use a duration such as 30s, 5m or 2d.',
     "rollout -retain=yes": 'invalid boolean value "yes" for -retain: parse error.',
     "doctor -format": "flag needs an argument: -format.",
+    "handlers test user:a -config-dri=x b": "Wrong arguments. Is -config-dri a typo for -config-dir?",
   };
   for (const [line, error] of Object.entries(errors)) {
     const [name] = line.split(" ");
