@@ -98,15 +98,13 @@ choose_executable() {
 check_init_flags() {
   if [ $# = 0 ] || [ -z "$executable_only" ]; then return; fi
   if grep -qs ^_serf: /etc/passwd && has_unit serf.service; then return; fi
-  case " $* " in
-  *" -print "* | *" --print "*)
-    [ -z "$present" ] || return 0
-    fail "Nothing was installed: -print needs an existing installation. Remove -print"
-    ;;
-  esac
   while [ $# -gt 0 ]; do
     case ${1#-} in
     dir=?* | -dir=?* | h | help | -help) return ;;
+    print | -print)
+      [ -z "$present" ] || return 0
+      fail "Nothing was installed: this host has no join secret to print. Remove -print"
+      ;;
     dir | -dir) [ -z "${2-}" ] || return 0 ;;
     esac
     shift

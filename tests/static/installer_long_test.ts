@@ -58,9 +58,7 @@ testInstaller("without systemd, install.sh asks for -dir before it installs anyt
   for (const flags of ["-access=group", "-dir=", "-dir ''", "-dir", "-join=/secret"]) {
     await expect(`${INSTALL} ${flags}`, 1, /^serf: Nothing was installed: .* Add -dir=\/etc\/serf\n$/);
   }
-  for (const flags of ["-print", "-dir=/etc/serf --print"]) {
-    await expect(`${INSTALL} ${flags}`, 1, /^serf: Nothing was installed: .* Remove -print\n$/);
-  }
+  await expect(`${INSTALL} -print`, 1, /^serf: Nothing was installed: .* Remove -print\n$/);
   await expect(`echo _serf:x:9:9::/: >/etc/passwd; ${INSTALL} -node=a; rm /etc/passwd`, 0, /Add -dir/);
   await expect("ls /usr/bin", 0, /^$/);
   await expect(
