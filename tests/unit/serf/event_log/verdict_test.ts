@@ -92,7 +92,7 @@ function joined() {
   return { floor, verdicts };
 }
 
-Deno.test("a second join skips the earlier events of another cluster, but not those of the node's own cluster", () => {
+Deno.test("a second join skips earlier events only if it joins a different cluster", () => {
   for (const [cluster, expected] of [[7, "afterFloor"], [3, "beforeFloor"], [9, "beforeFloor"]]) {
     const { floor, verdicts } = joined();
     floor.onPushPull({ ...PARTNER, cluster, lTime: 20n });

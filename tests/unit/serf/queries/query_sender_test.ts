@@ -295,7 +295,7 @@ function streamQueue() {
   });
   const add = (to, bytes = 1) =>
     queue.add({ to, bytes, take: () => NONE, onEnd: (error) => ends.push(error) });
-  /** Completes each connection, including those that open as a result. */
+  /** Completes connections until the queue opens no more. */
   const complete = () => {
     while (open.length > 0) open.shift().done();
   };
