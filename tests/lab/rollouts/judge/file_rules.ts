@@ -168,13 +168,14 @@ export class FileRules {
       const isAlone = !host.runs.some((run) => run.endMs > startMs - 10_000 && run.startMs < atMs + 10_000);
       if (!isAlone || !isCalm(world, [host], startMs, atMs + 10_000)) continue;
       // This rollout can have replaced an earlier one that had drained the host. The host must then return to DNS.
+      // The two commands poll independently, so either can print its result first.
       const replaced = world.rollouts.flatMap(({ results }) => results).findLast((other) =>
         other.member === member && other.text.includes("has replaced it") && startMs <= other.atMs &&
-        other.atMs < atMs
+        other.atMs < atMs + GOSSIP_MS
       );
       const listed = host.listed.get("web")!;
       const hasReturned = replaced !== undefined && listed.at(replaced.atMs + GOSSIP_MS);
-      const leftMs = listed.lastEnd(hasReturned ? replaced.atMs : startMs, atMs + GOSSIP_MS);
+      const leftMs = listed.lastEnd(hasReturned ? Math.min(replaced.atMs, atMs) : startMs, atMs + GOSSIP_MS);
       this.verdicts.expect(
         "drain",
         leftMs === undefined,
