@@ -59,16 +59,16 @@ export class HostPair {
   }
 
   /**
-   * Runs the doctor. Ignores warnings, which a busy machine can cause. If the doctor says that its check was cut
-   * short, as after a stall of the agent, it runs again.
+   * Runs the doctor. Ignores warnings, which a busy machine can cause. Retries if the check was cut short before it
+   * found an error, as after a stall of the agent. With some faults, every check is incomplete.
    * @param expected `CODE MEMBERS` of all errors, except for `optional`.
    */
   async finds(host: Host, expected: readonly string[], optional = ""): Promise<readonly Finding[]> {
-    const diagnosis = await eventually("the doctor completes its check", LIMIT_MS, async () => {
+    const diagnosis = await eventually("the doctor reaches a verdict", LIMIT_MS, async () => {
       const result: Diagnosis = JSON.parse(await this.run(host, `${OURS} doctor -format=json || true`));
-      return !result.isIncomplete && result;
+      return (!result.isIncomplete || result.findings.some(isError)) && result;
     });
-    const errors = diagnosis.findings.filter(({ severity }) => severity === "error");
+    const errors = diagnosis.findings.filter(isError);
     const found = errors.map(({ code, members }) => `${code} ${members}`);
     deepEqual(found.filter((each) => each !== optional), expected, JSON.stringify(diagnosis));
     return errors;
@@ -78,4 +78,8 @@ export class HostPair {
     for (const agent of this.agents.values()) await agent.kill();
     await this.#namespaces[Symbol.asyncDispose]();
   }
+}
+
+function isError({ severity }: Finding): boolean {
+  return severity === "error";
 }
