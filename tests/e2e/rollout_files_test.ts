@@ -110,14 +110,15 @@ testOurs(
       );
       await type("serf rollout -dry-run deploy v1");
       // The agent has taken the first file when the command reads the pipe. It must not have stored it.
+      // Here and below, `3>&1` keeps the pipe open until the redirected command exits.
       await type(
-        `(head -c 900000 /dev/zero; find tmp -size +500k > stored) | serf rollout -dry-run -file=build/app -file=b=- deploy v3`,
+        `(head -c 900000 /dev/zero; find tmp -size +500k 3>&1 > stored) | serf rollout -dry-run -file=build/app -file=b=- deploy v3`,
       );
       equal(await type("cat stored"), "");
       // The command has opened all files when it reads the pipe. It reads `changing` after that.
       match(
         await type(
-          "cp config changing; touch -d @1 changing; (head -c 1000000 /dev/zero; cat config 1<> changing) | " +
+          "cp config changing; touch -d @1 changing; (head -c 1000000 /dev/zero; cat config 3>&1 1<> changing) | " +
             "serf rollout -file=a=- -file=changing deploy v3",
           1,
         ),
