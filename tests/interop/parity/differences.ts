@@ -55,6 +55,11 @@ export const RUNS: Differences = {
   starts: [
     ...EVERY_RUN,
     [
+      "If no name server answers, a build with Deno 2.9 says so, but one with Deno 2.4 cannot tell.",
+      /(?<=lookup \S+\.invalid: )Temporary failure in name resolution/g,
+      "no such host",
+    ],
+    [
       "A member that pings our agent during its join is joined as well.",
       / *TIME \[INFO\] serf: Joining .*, which lists this node as a member\n/g,
       "",
