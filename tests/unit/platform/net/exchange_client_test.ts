@@ -146,12 +146,12 @@ Deno.test("ExchangeClient: peers that never read do not use up the limit of open
     for (let i = 0; i < 2; i++) await scene.timeOut(new Uint8Array(30_000_000));
     await until(() => scene.budget.open === 0, "the end of both");
     await nextTurn();
-    // In Deno 2.4, closing does not end a write. Then large requests to that host are refused.
+    // In Deno 2.4, closing does not end a write. Once a host holds two of the four slots, large requests are refused.
     const stranded = scene.budget.largeWrites.total;
     const large = scene.open(new Uint8Array(30_000_000), 100);
     scene.clock.runFor(100);
     await large.settled;
-    if (stranded > 0) equal(large.error!.message, `dial tcp ${scene.peer}: too many open exchanges`);
+    if (stranded === 2) equal(large.error!.message, `dial tcp ${scene.peer}: too many open exchanges`);
     else equal(large.error!.kind, "timeout");
     const small = scene.open(message(1), 100, new Outcome(false));
     await small.settled;
