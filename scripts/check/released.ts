@@ -19,6 +19,7 @@ export const RELEASES = {
   "1.9.0": "37af2e43",
   "1.9.1": "b9bbac3a",
   "1.10.0": "e3a917ae",
+  "1.11.0": "21a75bd9",
 } as const;
 
 /** The commit of the latest release. */
