@@ -28,11 +28,11 @@ interface IgnoredSignal {
   readonly number: number;
   /** Deno's handler, which must be installed while the signal has listeners. */
   readonly denoAction: Action;
-  readonly listeners: Set<() => void>;
 }
 
 /** Those of {@linkcode SIGNALS} that were ignored at startup. */
 const ignored = new Map<Deno.Signal, IgnoredSignal>();
+const listeners = new Map<Deno.Signal, Set<() => void>>();
 let isChecked = false;
 
 /** Must run before the process has a signal listener. Only the first call has an effect. */
@@ -52,7 +52,7 @@ export function keepIgnoredSignals(): void {
     for (const [signal, number] of found) {
       const denoAction = newAction();
       sigaction(number, newAction(SIG_IGN), denoAction);
-      ignored.set(signal, { number, denoAction, listeners: new Set() });
+      ignored.set(signal, { number, denoAction });
     }
     for (const [signal] of found) Deno.removeSignalListener(signal, absorb);
   });
@@ -62,27 +62,38 @@ export function keepIgnoredSignals(): void {
 export function addSignalListener(signal: Deno.Signal, listener: () => void): void {
   keepIgnoredSignals();
   Deno.addSignalListener(signal, listener);
+  listeners.set(signal, (listeners.get(signal) ?? new Set()).add(listener));
   const entry = ignored.get(signal);
-  if (entry === undefined) return;
-  entry.listeners.add(listener);
-  withSigaction((sigaction) => sigaction(entry.number, entry.denoAction, null));
+  if (entry !== undefined) withSigaction((sigaction) => sigaction(entry.number, entry.denoAction, null));
 }
 
 /** Without listeners, a signal that was ignored at startup is ignored again. */
 export function removeSignalListener(signal: Deno.Signal, listener: () => void): void {
+  listeners.get(signal)?.delete(listener);
   const entry = ignored.get(signal);
-  entry?.listeners.delete(listener);
-  if (entry?.listeners.size === 0) {
+  if (entry !== undefined && !hasListener(signal)) {
     withSigaction((sigaction) => sigaction(entry.number, newAction(SIG_IGN), null));
   }
   Deno.removeSignalListener(signal, listener);
 }
 
+/** Counts only the listeners from {@linkcode addSignalListener}. */
+export function hasListener(signal: Deno.Signal): boolean {
+  return (listeners.get(signal)?.size ?? 0) > 0;
+}
+
+/** @returns a function that tells whether a signal was ignored at the time of this call; undefined without /proc. */
+export function ignoredSignals(): ((number: number) => boolean) | undefined {
+  const mask = attempt(() => /^SigIgn:\s*(\w+)$/m.exec(Deno.readTextFileSync("/proc/self/status"))?.[1]);
+  if (mask === undefined) return undefined;
+  return (number) => (BigInt(`0x${mask}`) & 1n << BigInt(number - 1)) !== 0n;
+}
+
 /** Opening the C library takes about 1 ms. On Linux, /proc shows much faster that this is usually not needed. */
 function mayIgnoreAny(): boolean {
   if (Deno.build.os !== "linux") return Deno.build.os === "darwin";
-  const mask = attempt(() => /^SigIgn:\s*(\w+)$/m.exec(Deno.readTextFileSync("/proc/self/status"))?.[1]);
-  return mask === undefined || SIGNALS.some(([, number]) => BigInt(`0x${mask}`) & 1n << BigInt(number - 1));
+  const isIgnored = ignoredSignals();
+  return isIgnored === undefined || SIGNALS.some(([, number]) => isIgnored(number));
 }
 
 function newAction(handler = 0n): Action {

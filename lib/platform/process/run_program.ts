@@ -7,6 +7,7 @@ import { printableLine } from "../../base/printable.ts";
 import { signalAlarm } from "../alarms.ts";
 import type { Ui } from "../platform.ts";
 import { keepIgnoredSignals } from "./ignored_signals.ts";
+import { exitOnFatalSignals } from "./pid_one.ts";
 
 /** Short commands exit within this time, and the threads that wrote the first output are still alive when it is up. */
 const LONG_RUN_MS = 2_000;
@@ -21,6 +22,7 @@ export function runProgram(ui: Ui, command: (args: readonly string[]) => Promise
   // this check to its first listener, which most commands never add. If Deno needs more than that half second to
   // load the source files, as it can on the first run, the check comes too late.
   if (!Deno.build.standalone) keepIgnoredSignals();
+  if (Deno.pid === 1) exitOnFatalSignals(Deno.exit);
   let isDying = false;
   const die = async (error: unknown) => {
     if (isDying) return;
