@@ -2,6 +2,7 @@
 import { configDirectory, DEFAULT_RPC_ADDRESS } from "../access/clusters.ts";
 import {
   agentOfCluster,
+  agentOfInheritedCluster,
   clusterAt,
   ClusterError,
   clusterOfVariables,
@@ -27,7 +28,8 @@ export function flaggedCluster({ flags }: Pick<CommandContext, "flags">): string
 export function chosenAgent(context: CommandContext): LocalAgent {
   const { flags, platform } = context;
   const cluster = chosenCluster(context);
-  if (cluster !== undefined) return orCommandFailure(() => agentOfCluster(cluster, platform));
+  const agentOf = flags.text("cluster") === undefined ? agentOfInheritedCluster : agentOfCluster;
+  if (cluster !== undefined) return orCommandFailure(() => agentOf(cluster, platform));
   const address = flags.text("rpc-addr") ?? (platform.env("SERF_RPC_ADDR") || DEFAULT_RPC_ADDRESS);
   // A handler in a named cluster inherits its own agent's `SERF_TOKEN_DIR`, but may be connecting to another agent by
   // address. Look up the cluster that owns the address.
@@ -46,8 +48,12 @@ export function chosenCluster(context: CommandContext): string | undefined {
 }
 
 /** @throws {CommandFailure} if the host has no such cluster. */
-export function existingDirectory(cluster: string, { platform }: Pick<CommandContext, "platform">): string {
-  orCommandFailure(() => requireCluster(cluster, platform));
+export function existingDirectory(
+  cluster: string,
+  { flags, platform }: Pick<CommandContext, "flags" | "platform">,
+): string {
+  const variableRemedy = flags.text("cluster") === undefined ? "unset it for this command" : undefined;
+  orCommandFailure(() => requireCluster(cluster, platform, variableRemedy));
   return configDirectory(cluster);
 }
 

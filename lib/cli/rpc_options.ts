@@ -139,9 +139,13 @@ export async function connectToAgent(
  * Like {@linkcode connectToAgent}, but retries for up to a second. Used by commands that make changes, because service
  * managers and scripts often run them right after starting the agent, before it is listening.
  */
-export async function connectToStartingAgent(context: CommandContext): Promise<RpcClient> {
+export function connectToStartingAgent(context: CommandContext): Promise<RpcClient> {
+  return connectBefore(context.platform.clock.nowMs() + START_MS_MAX, context);
+}
+
+/** Like {@linkcode connectToAgent}, but waits until `endMs` for the agent to listen. */
+export async function connectBefore(endMs: number, context: CommandContext): Promise<RpcClient> {
   const { clock } = context.platform;
-  const endMs = clock.nowMs() + START_MS_MAX;
   for (;;) {
     try {
       return await connectToAgent(context);

@@ -18,7 +18,7 @@ import { isFaulty } from "./validate/start_check.ts";
 import type { Mdns } from "./join/mdns.ts";
 import { IdleCollector } from "./idle_collector.ts";
 import { AgentJoins } from "./join/agent_joins.ts";
-import { clusterVariables, withScriptVariables } from "./script_variables.ts";
+import { clusterVariables, warnOfInheritedCluster, withScriptVariables } from "./script_variables.ts";
 import { ServiceManager } from "./service_manager.ts";
 import { SIGNAL_TEXTS, type SignalWatch, START_EXIT_CODES } from "./signals.ts";
 import { Syslog } from "../agent/log/syslog.ts";
@@ -150,6 +150,7 @@ async function serve(process: AgentProcess, signals: SignalWatch): Promise<numbe
     logger.openGate();
     agent.handlers.resume();
     void warnOfHandlers(config.eventHandlers, agent.serf.tags, platform, logger);
+    warnOfInheritedCluster(config, platform, logger);
     joins = new AgentJoins(process, () => control.end(1));
     void reportReady(process, joins.start());
     return await control.run(signals);

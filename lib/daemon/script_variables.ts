@@ -7,7 +7,9 @@ import { resolveListenAddress } from "../agent/config/address_choice.ts";
 import type { AgentConfig } from "../agent/config/agent_config.ts";
 import { joinHostPort } from "../base/address.ts";
 import { unixPath } from "../base/host_port.ts";
+import { type Logger, LogLevel } from "../base/ports.ts";
 import type { Platform } from "../platform/platform.ts";
+import { agentOfVariables, UnknownClusterError } from "../rpc/named_agent.ts";
 import { orExplainAsync } from "../support/config_error.ts";
 
 export type Variables = Readonly<Record<string, string>>;
@@ -39,6 +41,24 @@ async function addressOf(rpcAddr: string, platform: Platform): Promise<string> {
   const { host, port } = await resolveListenAddress(rpcAddr, platform);
   if (port === 0) throw new Error("an agent in a named cluster needs a fixed port in 'rpc_addr'");
   return localAddress(host, port);
+}
+
+/**
+ * Warns if handlers would inherit a `SERF_CLUSTER` that makes their `serf` commands fail. Call this after the agent has
+ * published its address, which affects the advice.
+ */
+export function warnOfInheritedCluster(
+  { cluster, eventHandlers }: Pick<AgentConfig, "cluster" | "eventHandlers">,
+  platform: Platform,
+  logger: Logger,
+): void {
+  if (cluster !== "" || eventHandlers.length === 0) return;
+  try {
+    agentOfVariables(platform);
+  } catch (error) {
+    if (!(error instanceof UnknownClusterError)) return;
+    logger.log(LogLevel.warn, `agent: In event handlers, 'serf' commands will fail: ${error.message}`);
+  }
 }
 
 /** Returns a platform whose scripts get these variables. */

@@ -1,7 +1,7 @@
 /** Determines which agent a client should connect to, based on the client's options. */
 import { errorText } from "../base/error_text.ts";
 import type { TokenHost } from "../rpc/local_login.ts";
-import { agentOfCluster, clusterOfVariables, DEFAULT_RPC_ADDRESS } from "../rpc/named_agent.ts";
+import { agentOfCluster, agentOfVariables, DEFAULT_RPC_ADDRESS } from "../rpc/named_agent.ts";
 import { SerfError } from "./errors.ts";
 
 /**
@@ -31,10 +31,8 @@ export function agentLocator(
   if (host === undefined) throw new TypeError('This network has no named clusters. Set "address"');
   return () => {
     try {
-      const cluster = given ?? clusterOfVariables(host);
-      return cluster === undefined
-        ? { address: host.env("SERF_RPC_ADDR")!, host }
-        : agentOfCluster(cluster, host);
+      if (given !== undefined) return agentOfCluster(given, host);
+      return agentOfVariables(host) ?? { address: host.env("SERF_RPC_ADDR")!, host };
     } catch (error) {
       throw new SerfError("SERF_AGENT_UNREACHABLE", errorText(error), { cause: error });
     }

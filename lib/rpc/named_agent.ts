@@ -28,11 +28,13 @@ export class StoppedClusterError extends ClusterError {
   override readonly name = "StoppedClusterError";
 }
 
+export class UnknownClusterError extends ClusterError {}
+
 /**
  * Finds the running agent for a cluster. The address in the config file is never used as a fallback, because a
  * different agent could be listening there.
  * @throws {StoppedClusterError} if the agent is not running.
- * @throws {ClusterError} if the host has no such cluster.
+ * @throws {UnknownClusterError} if the host has no such cluster.
  */
 export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
   const address = addressOf(cluster, host);
@@ -43,6 +45,21 @@ export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
     );
   }
   return { address, host: withTokenDirectory(host, runtimeDirectory(cluster)) };
+}
+
+/**
+ * Like {@linkcode agentOfCluster}, for a name from `SERF_CLUSTER`. Setups that were written for HashiCorp's Serf may use
+ * that variable for their own purposes. Even so, an unknown name never falls back to the default agent, because a typo
+ * could then make the wrong agent leave.
+ */
+export function agentOfInheritedCluster(cluster: string, host: TokenHost): LocalAgent {
+  if (addressOf(cluster, host) === undefined) {
+    // An address does not override the name if it belongs to a service. See `clusterOfVariables`.
+    const canSetAddress = !host.env("SERF_RPC_ADDR") && publishedAddress(DEFAULT_CLUSTER, host) === undefined;
+    const remedy = canSetAddress ? "also set SERF_RPC_ADDR to the agent's RPC address" : "rename it";
+    requireCluster(cluster, host, remedy);
+  }
+  return agentOfCluster(cluster, host);
 }
 
 /**
@@ -57,15 +74,22 @@ function addressOf(cluster: string, host: TokenHost): string | undefined {
   return clusterAt(DEFAULT_RPC_ADDRESS, host) === undefined ? DEFAULT_RPC_ADDRESS : undefined;
 }
 
-/** @throws {ClusterError} if the host has no such cluster. */
-export function requireCluster(cluster: string, host: TokenHost): void {
+/**
+ * @param variableRemedy only for a name from `SERF_CLUSTER`: what to do if that variable has another purpose.
+ * @throws {UnknownClusterError} if the host has no such cluster.
+ */
+export function requireCluster(cluster: string, host: TokenHost, variableRemedy?: string): void {
   const names = namedClusters(host);
   if (cluster === DEFAULT_CLUSTER || names.includes(cluster)) return;
   const fault = isClusterName(cluster) ? `This host has no cluster '${cluster}'` : NAME_RULE;
   const advice = names.length === 0
     ? "'serf init -cluster=NAME' sets one up"
     : `The clusters here are: ${[DEFAULT_CLUSTER, ...names].join(", ")}`;
-  throw new ClusterError(`${fault}. ${advice}`);
+  const source = variableRemedy === undefined
+    ? ""
+    : ". The name comes from the environment variable SERF_CLUSTER. " +
+      `If you use that variable for something else, ${variableRemedy}`;
+  throw new UnknownClusterError(`${fault}. ${advice}${source}`);
 }
 
 export function withTokenDirectory(host: TokenHost, directory: string): TokenHost {
@@ -90,10 +114,19 @@ export function clusterOfVariables(host: TokenHost): string | undefined {
   if (cluster === undefined || !address) return cluster;
   const isService = cluster === DEFAULT_CLUSTER || namedClusters(host).includes(cluster);
   if (!isService && clusterAt(address, host) === undefined) return undefined;
-  if (agentOfCluster(cluster, host).address === address) return cluster;
+  if (agentOfInheritedCluster(cluster, host).address === address) return cluster;
   throw new ClusterError(
     "SERF_CLUSTER and SERF_RPC_ADDR name different agents. Use -cluster or -rpc-addr, or unset one of them",
   );
+}
+
+/**
+ * Finds the agent of the cluster that {@linkcode clusterOfVariables} selects, if any.
+ * @throws {ClusterError} if the variables conflict, or if the cluster is unknown or its agent is stopped.
+ */
+export function agentOfVariables(host: TokenHost): LocalAgent | undefined {
+  const cluster = clusterOfVariables(host);
+  return cluster === undefined ? undefined : agentOfInheritedCluster(cluster, host);
 }
 
 /** Returns the name of the cluster whose agent published this RPC address. */

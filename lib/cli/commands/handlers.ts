@@ -84,7 +84,7 @@ async function readConfiguration(
   const flagged = readCommandLine(flags);
   const cluster = flagged.configPaths === undefined ? platform.env("SERF_CLUSTER") : undefined;
   const commandLine = cluster
-    ? { ...flagged, configPaths: [existingDirectory(cluster, { platform })] }
+    ? { ...flagged, configPaths: [existingDirectory(cluster, { flags, platform })] }
     : flagged;
   try {
     const settings = readSettings(commandLine, platform, () => {});

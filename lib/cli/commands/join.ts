@@ -3,7 +3,8 @@ import { joinAdvice } from "../../agent/join_fault.ts";
 import { errorText } from "../../base/error_text.ts";
 import { CommandFailure, defineCommand, orFail, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
-import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
+import { patienceOf } from "../join_patience.ts";
+import { RPC_FLAGS, withClient } from "../rpc_options.ts";
 
 /** Makes the agent join a cluster. The command succeeds if at least one address can be contacted. */
 export default defineCommand({
@@ -34,8 +35,9 @@ export default defineCommand({
   }
   if (addresses.length < rest.length) ui.err("Warning: ignoring an empty join address\n");
   const replay = context.flags.bool("replay") ?? false;
+  const { connect, attempt } = patienceOf(context.platform);
   return withClient(context, async (client) => {
-    const joined = client.join(addresses, replay).catch((error) => {
+    const joined = attempt(() => client.join(addresses, replay)).catch((error) => {
       // Print only the advice to standard error. The error itself goes to standard output (interfaces.md 1.3).
       const advice = joinAdvice(errorText(error));
       if (advice !== undefined) ui.err(`${advice}\n`);
@@ -43,5 +45,5 @@ export default defineCommand({
     });
     const contacted = await orFail("Error joining the cluster", joined);
     ui.out(`Successfully joined cluster by contacting ${contacted} nodes.\n`);
-  }, connectToStartingAgent);
+  }, connect);
 });

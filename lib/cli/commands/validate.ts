@@ -40,7 +40,7 @@ export default defineCommand<Platform>(
     const named = [...flags.list(CONFIG_PATHS) ?? [], ...flags.rest];
     const inherited = named.length === 0 ? platform.env("SERF_CLUSTER") || undefined : undefined;
     const cluster = flaggedCluster({ flags }) ?? inherited;
-    const ofCluster = cluster === undefined ? [] : [existingDirectory(cluster, { platform })];
+    const ofCluster = cluster === undefined ? [] : [existingDirectory(cluster, { flags, platform })];
     const paths = [...ofCluster, ...named];
     if (paths.length === 0) {
       throw new UsageFailure("Specify the files or directories to check, such as /etc/serf");

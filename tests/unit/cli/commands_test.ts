@@ -98,6 +98,66 @@ Deno.test("every client command reports a refused connection on standard output"
   }
 });
 
+Deno.test("under supervisord, join waits 10 s for the agent, and then makes up for supervisord's retries", async () => {
+  const refused = "1 error occurred:\n\t* Failed to join 127.0.0.9:7946: connection refused";
+  /** @returns the exit code, the time taken, and the number of joins that the agent was asked for. */
+  const join = async (isSupervised: boolean, agentMs: number, seedMs: number, error = refused) => {
+    let nowMs = 0;
+    const agent = answering(
+      "join",
+      () => nowMs < seedMs ? { error, body: { Num: 0 } } : { body: { Num: 1 } },
+    );
+    const { fake, fake: { listener } } = agent;
+    if (isSupervised) fake.environment["SUPERVISOR_ENABLED"] = "1";
+    if (agentMs > 0) fake.listener = undefined;
+    const { code, ms } = await runInTime(fake, ["join", "seed"], (ms) => {
+      nowMs = ms + 50;
+      if (nowMs >= agentMs) fake.listener = listener;
+    });
+    return [code, ms, agent.commands.length];
+  };
+  deepEqual(await join(true, 1_500, 0), [0, 1_500, 1]);
+  deepEqual(await join(true, Infinity, 0), [1, 10_000, 0]);
+  deepEqual(await join(true, 1_500, 4_000), [0, 4_500, 4]);
+  deepEqual(await join(true, 500, 1_000, "* Failed to resolve seed: no such host"), [0, 1_500, 2]);
+  deepEqual(await join(true, 1_500, Infinity), [1, 10_000, 10]);
+  deepEqual(await join(true, 1_500, Infinity, "Permission denied"), [1, 1_500, 1]);
+  deepEqual(await join(true, 0, Infinity), [1, 0, 1], "supervisord retries an early failure itself");
+  deepEqual(await join(false, 1_500, 0), [1, 1_000, 0]);
+  deepEqual(await join(false, 500, Infinity), [1, 500, 1]);
+
+  const fake = new FakePlatform();
+  fake.environment["SUPERVISOR_ENABLED"] = "1";
+  equal((await runInTime(fake, ["leave"])).ms, 1_000, "other commands keep their wait");
+});
+
+Deno.test("an unknown cluster in SERF_CLUSTER is refused with a remedy that fits the command and the host", async () => {
+  const refusal = async (args: string[], env: Record<string, string>, paths: string[] = []) => {
+    const fake = new FakePlatform();
+    Object.assign(fake, {
+      env: (name: string) => env[name],
+      files: new FakeFiles(Object.fromEntries(paths.map((path) => [path, "127.0.0.1:7373"]))),
+    });
+    const { code, out } = await run(fake, ...args);
+    deepEqual([code, fake.dialled], [1, []]);
+    return out;
+  };
+  const shop = { SERF_CLUSTER: "shop" };
+  const source = /The name comes from the environment variable SERF_CLUSTER\./;
+  const setAddress = /This host has no cluster 'shop'\. .*SERF_CLUSTER.*, also set SERF_RPC_ADDR/;
+  for (const command of ["members", "leave"]) match(await refusal([command], shop), setAddress);
+  match(await refusal(["members"], { SERF_CLUSTER: "Shop.example" }), source);
+  // SERF_RPC_ADDR does not help with a service, or with commands that only read files.
+  const service = ["/run/serf/address"];
+  match(await refusal(["members"], shop, service), /, rename it\n$/);
+  match(await refusal(["members"], { ...shop, SERF_RPC_ADDR: "127.0.0.1:7373" }, service), /, rename it\n$/);
+  match(await refusal(["validate"], shop), /, unset it for this command\n$/);
+  match(await refusal(["handlers", "test", "member-join"], shop), /, unset it for this command\n$/);
+  for (const command of ["members", "validate"]) {
+    match(await refusal([command, "-cluster=shop"], shop), /'serf init -cluster=NAME' sets one up\n$/);
+  }
+});
+
 Deno.test("on a host with the service, every client command points to systemd instead of 'serf agent'", async () => {
   const adviceWith = async (paths: readonly string[], args: readonly string[] = ["doctor"]) => {
     const fake = new FakePlatform();

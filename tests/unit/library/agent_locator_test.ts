@@ -40,5 +40,6 @@ Deno.test("a client in a handler uses the handler's cluster, unless an option na
   equal(addressOf({ SERF_CLUSTER: "no-service", SERF_RPC_ADDR: "127.0.0.1:26000" }), "127.0.0.1:26000");
   equal(addressOf({ SERF_RPC_ADDR: "127.0.0.1:26000" }), "127.0.0.1:7373", "as in earlier versions");
   throws(() => addressOf({ ...handler, SERF_CLUSTER: "typo" }), /no cluster 'typo'/);
+  throws(() => addressOf({ SERF_CLUSTER: "shop" }), /variable SERF_CLUSTER\. .* set SERF_RPC_ADDR/);
   throws(() => addressOf({ ...handler, SERF_RPC_ADDR: "127.0.0.1:7373" }), /name different agents/);
 });
