@@ -5,6 +5,7 @@ import type { BuildPolicy, BuildRecord } from "./build_record.ts";
 import { type Compile, compileExecutable, type Program, UnreachableRuntimeError } from "./compile.ts";
 import { writeDenoWrapper } from "./deno_wrapper.ts";
 import { linkStatically } from "./static/link.ts";
+import { protectFromStrip } from "./static/strip_guard.ts";
 import { Toolchain } from "./static/toolchain.ts";
 
 export interface ChosenCompiler extends Pick<BuildRecord, "kind" | "fallbackCause"> {
@@ -32,7 +33,11 @@ export async function chooseCompiler(
       const { readRuntime, withRuntime, fallbackCause } = await tryCompiler(mayFallBack);
       const runtime = `${directory}/static-denort`;
       await Deno.writeFile(runtime, await linkStatically(await readRuntime(), toolchain));
-      return { kind, compile: withRuntime(runtime), fallbackCause };
+      const compile: Compile = async (program, file) => {
+        await withRuntime(runtime)(program, file);
+        await protectFromStrip(file);
+      };
+      return { kind, compile, fallbackCause };
     }
     case "any":
       try {

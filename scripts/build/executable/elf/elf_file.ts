@@ -81,6 +81,11 @@ export class ElfFile {
     this.#view.setBigUint64(headerOffset + P_MEMSZ, BigInt(bytes), true);
   }
 
+  /** Zeroes `e_shoff`, `e_shnum` and `e_shstrndx` in the bytes that were passed to the constructor. */
+  hideSections(): void {
+    this.#bytes.fill(0, 0x28, 0x30).fill(0, 0x3c, 0x40);
+  }
+
   /** Converts a memory address to a file offset. */
   offsetOf(address: number): number {
     const segment = this.segments(PT.LOAD).find((each) => covers(each, address));

@@ -22,6 +22,8 @@ extern char runtime_relro[], runtime_relro_end[];
 extern const struct function lookup_table[];
 
 extern char **environ;
+/* Reads host.conf, once per process. glibc has no header for this internal function. */
+extern void _res_hconf_init(void);
 
 static int argument_count;
 static char **arguments;
@@ -35,6 +37,19 @@ static void use_built_in_name_services(void) {
   __nss_configure_lookup("services", "files");
 }
 
+/*
+ * Unless host.conf says "multi on", as it does in most distributions, glibc uses only the first line of /etc/hosts that
+ * has a name. Go and musl use all lines, so images that were made for them lack that file.
+ */
+static void use_all_lines_of_hosts(void) {
+  if (getenv("RESOLV_HOST_CONF") || access("/etc/host.conf", F_OK) == 0) return;
+  /* setenv adds the variable to a copy of the environment, so child processes never see it. */
+  char **original = environ;
+  setenv("RESOLV_MULTI", "on", 0);
+  _res_hconf_init();
+  environ = original;
+}
+
 /* Makes the runtime's relocated constants, such as its function tables, read-only. */
 static void protect_relocated_data(void) {
   uintptr_t page_mask = -(uintptr_t)getpagesize();
@@ -45,6 +60,7 @@ static void protect_relocated_data(void) {
 
 int main(int argc, char **argv) {
   use_built_in_name_services();
+  use_all_lines_of_hosts();
   protect_relocated_data();
   argument_count = argc;
   arguments = argv;
