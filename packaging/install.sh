@@ -228,8 +228,9 @@ install_archive() {
     # BusyBox's -w test does not notice a read-only file system.
     serf=/opt/bin/serf
   fi
-  mkdir -p "${serf%/*}"
   has_service=$([ "$system" = linux ] && [ -z "$executable_only" ] && has systemctl && echo yes) || true
+  if [ -n "$has_service" ] && [ -n "$present" ]; then check_service_access; fi
+  mkdir -p "${serf%/*}"
   # The executable comes last, because its version tells a repeated run that all files are there.
   if [ -n "$has_service" ]; then install_service "$work/$folder"; fi
   # A running agent keeps the old file.
@@ -239,6 +240,41 @@ install_archive() {
   chmod 755 "$staged"
   mv -f "$staged" "$serf"
   if [ -n "$has_service" ]; then start_service; fi
+}
+
+# A download that is still on the PATH may be in a private directory, such as /root. Units that run it could never start,
+# and would hide the units of a package that is installed later.
+check_service_access() {
+  for unit in serf.service serf@.service; do
+    if [ -e "/etc/systemd/system/$unit" ] || has_unit "$unit"; then return; fi
+  done
+  if has_identity_drop_in || ! is_closed_to_service "${present%/*}/"; then return; fi
+  fail "Nothing was installed: the service would run $present, but its user _serf cannot access that directory." \
+    "Move or delete $(command -v serf), then rerun this command"
+}
+
+# Succeeds if a drop-in changes who runs the agent, or what is run. systemctl ignores the drop-ins of a missing unit.
+has_identity_drop_in() {
+  for root in /etc /run /usr/local/lib /usr/lib /lib; do
+    grep -Eqs '^[[:space:]]*(User|Group|SupplementaryGroups|ExecStart)[[:space:]]*=' \
+      "$root"/systemd/system/serf.service.d/*.conf "$root"/systemd/system/serf@*.service.d/*.conf \
+      "$root"/systemd/system/service.d/*.conf && return
+  done
+  return 1
+}
+
+# DIRECTORY/: succeeds only if _serf certainly cannot search it. A new user will have the permissions of "others".
+is_closed_to_service() {
+  if getent passwd _serf >/dev/null; then
+    runuser -u _serf -- test ! -x "$1" 2>/dev/null
+    return
+  fi
+  parent=$1
+  while [ "$parent" != "${parent%/*}" ]; do
+    parent=${parent%/*}
+    [ -z "$(find "$parent/" -prune ! -perm -001)" ] || return 0
+  done
+  return 1
 }
 
 # FOLDER: installs what the packages do.

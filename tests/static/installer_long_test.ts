@@ -119,14 +119,13 @@ testInstaller("install.sh says so if a release has no static archive", async (ex
 });
 
 testInstaller(
-  "the install guide's commands unpack the static archive, which has glibc's notices",
+  "the install guide's commands install from the static archive, which has glibc's notices",
   async (expect) => {
     const { text } = codeBlocks(await readDocument("docs/install.md")).find(({ text }) =>
       text.includes("_static")
     )!;
-    // The last command starts an agent in the foreground.
-    const stopper = "(until /serf_*/serf members; do sleep 1; done; /serf_*/serf leave) &";
-    await expect(`${stopper}\n${text}`, 0, /Serf agent running!/);
+    const host = 'sudo() { "$@"; }; mkdir -p /usr/local/bin; PATH=/usr/local/bin:$PATH';
+    await expect(`set -e; ${host}\n${text}`, 0, new RegExp(`^${RELEASE}\nAgent Protocol`, "m"));
     const { sourceVersion } = await installedGlibc(target);
     await expect(`cd /serf_*/glibc; grep -F ${sourceVersion} README && ! grep '@[A-Z]*@' README`, 0, /glibc/);
     await expect(

@@ -50,6 +50,8 @@ testServices(
       "a rerun finishes an interrupted in-place upgrade": () => finishesInPlace(two),
       "it replaces HashiCorp's agent": () => replacesHashicorp(two),
       "it adds the service to an executable that was copied by hand": () => completesCopy(two),
+      "it stops if the service could not reach a download on the PATH": () => refusesPrivateCopy(two),
+      "the upgrade guide moves its services to the package": () => movesToPackage(two),
       "it does not overwrite other programs' files": () => keepsOtherFiles(two),
       "it installs to /usr/bin if there is no package manager": () => usesUsrBin(two),
       "it installs to /opt/bin if /usr is read-only": () => usesOptBin(two),
@@ -232,6 +234,65 @@ async function completesCopy(host: BootedDebian): Promise<void> {
   await host.run(`set -e; echo '# earlier' | tee -a ${unit} ${unit}.dist
     install /shared/released /usr/local/bin/serf; ${PIPED}; cmp ${unit} ${unit}.dist; ! grep '# earlier' ${unit}`);
   await host.run(REMOVE);
+}
+
+async function refusesPrivateCopy(host: BootedDebian): Promise<void> {
+  const withDownload = `PATH=/root/download:$PATH; ${PIPED} -access=group`;
+  const state =
+    "cat /etc/passwd; find /etc/serf* /etc/systemd/system /root/download -printf '%p %i\\n'; true";
+  const expectRefusal = async (command: string, path: string) => {
+    const before = await host.run(state);
+    const { code, stdout } = await host.try(command);
+    match(stdout, new RegExp(`Nothing was installed: .* _serf .* Move or delete ${path}, then rerun`));
+    equal(code, 1);
+    equal(await host.run(state), before);
+  };
+  await host.run("install -D /tmp/serf_*/serf /root/download/serf; chmod 700 /root");
+  await expectRefusal(withDownload, "/root/download/serf");
+  await host.run("userdel _serf; ln -s /root/download/serf /usr/local/bin");
+  await expectRefusal(withDownload, "/root/download/serf");
+  await expectRefusal(`${PIPED} -access=group`, "/usr/local/bin/serf");
+
+  // These setups can reach the file.
+  const dropIn = "/etc/systemd/system/serf.service.d";
+  await host.run(
+    `set -e; rm /usr/local/bin/serf; mkdir ${dropIn}; printf '[Service]\\nUser=root\\n' >${dropIn}/a.conf`,
+  );
+  match(await host.run(withDownload), /The service serf runs/);
+  await host.run(`rm -r ${dropIn}; ${REMOVE}; chgrp _serf /root; chmod 710 /root`);
+  match(await host.run(withDownload), /The service serf runs/);
+
+  await host.run(`${REMOVE}; chgrp root /root; chmod 700 /root; rm /root/download/serf`);
+  match(await host.run(withDownload), /The service serf runs/);
+  await host.run(`dpkg --purge serf; ${REMOVE}`);
+}
+
+async function movesToPackage(host: BootedDebian): Promise<void> {
+  const programs =
+    "for unit in serf serf@cache; do readlink /proc/$(systemctl show -P MainPID $unit)/exe; done";
+  await host.run(`set -e; cp /tmp/serf_*/serf /usr/local/bin; ${PIPED} -access=group
+    ${PIPED} -cluster=cache -access=group; serf init -cluster=idle; systemctl enable serf@idle
+    sed -i 's/^LimitNOFILE=.*/LimitNOFILE=9000/' /etc/systemd/system/serf.service
+    dpkg -i /shared/ours.deb`);
+  equal(await host.run(programs), "/usr/local/bin/serf\n".repeat(2));
+
+  await host.run(`set -e; cd /etc/systemd/system; mkdir serf.service.d
+    { echo [Service]; diff serf.service.dist serf.service | sed -n 's/^> //p'; } >serf.service.d/override.conf`);
+  const [, commands] = /### From an archive[^]*?```sh\n([^]*?)```/.exec(
+    await readDocument("docs/upgrade.md"),
+  )!;
+  await host.run(`set -e\n${commands}\nrm /usr/local/bin/serf`);
+  equal(await host.run(programs), "/usr/bin/serf\n".repeat(2));
+  equal(
+    await host.run("systemctl show -P LimitNOFILE serf; find /etc/systemd/system -name 'serf*' -xtype l"),
+    "9000\n",
+  );
+  equal(
+    (await host.try("systemctl is-enabled serf serf@cache serf@idle; systemctl is-active serf@idle")).stdout,
+    "enabled\nenabled\nenabled\ninactive\n",
+  );
+  await host.run("systemctl restart serf serf@cache && serf members && serf members -cluster=cache");
+  await host.run(`dpkg --purge serf; rm -r /etc/systemd/system/serf.service.d; ${REMOVE}`);
 }
 
 /** The host has no package manager, and its configuration has a key already. */
