@@ -4,7 +4,7 @@ import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
 import type { CorePorts } from "../base/ports.ts";
 import { AckRegistry } from "./state/ack_registry.ts";
 import { Awareness } from "./state/awareness.ts";
-import { BroadcastQueue, type Urgency } from "./state/broadcast_queue.ts";
+import { BroadcastQueue, type BroadcastQueueOptions } from "./state/broadcast_queue.ts";
 import { MemberlistCounters } from "./counters.ts";
 import type { MemberlistDelegate } from "./delegate.ts";
 import { Lag } from "./state/lag.ts";
@@ -39,16 +39,13 @@ export interface MemberlistEngine extends CorePorts {
   readonly refusalLog: LogLimiter;
 }
 
-/**
- * Creates the shared state for a memberlist.
- * @param onQueued called whenever a broadcast is queued.
- */
+/** Creates the shared state for a memberlist. */
 export function createEngine(
   options: MemberlistOptions,
   local: LocalNode,
   bindPort: number,
   ports: CorePorts,
-  onQueued: (urgency: Urgency) => void,
+  queueListener: Pick<BroadcastQueueOptions, "onBroadcastQueued" | "isRelaying">,
 ): MemberlistEngine {
   const { clock, random, logger, metrics = NO_METRICS } = ports;
   const { retransmitMult } = options;
@@ -64,7 +61,7 @@ export function createEngine(
     queue: new BroadcastQueue({
       retransmitMult,
       nodeCount: () => table.clusterSize,
-      onQueued,
+      ...queueListener,
       first: "newest",
     }),
     metrics,

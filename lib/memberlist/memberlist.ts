@@ -43,6 +43,7 @@ import { PacketSender } from "./network/packet_sender.ts";
 import { PingResponder } from "./detector/ping_responder.ts";
 import { Prober } from "./detector/prober.ts";
 import { UnreachedNodes } from "./detector/unreached_nodes.ts";
+import { ExchangeSlot } from "./push_pull/exchange_slot.ts";
 import { PushPull } from "./push_pull/push_pull.ts";
 import { StreamFrames } from "./network/stream_frames.ts";
 import { LinkTests } from "./diagnosis/link_tests.ts";
@@ -98,6 +99,7 @@ export class Memberlist implements TransportSink {
   #state: "new" | "running" | "stopped" = "new";
 
   /**
+   * Connects all components. A component reports events only through the listener that it gets here.
    * @param options must not be modified directly. Use {@linkcode change} instead.
    * @param keyring the encryption keys. The keyring is not copied, so the caller can change the keys later.
    */
@@ -109,28 +111,36 @@ export class Memberlist implements TransportSink {
   ) {
     const { clock, random, observer } = ports;
     const node = createLocalNode(options, local.address, clock.nowMs());
-    const onQueued = (urgency: Urgency) => this.#gossiper.onBroadcastQueued(urgency);
-    const engine = createEngine(options, node, local.bindPort ?? node.port, ports, onQueued);
+    const engine = createEngine(options, node, local.bindPort ?? node.port, ports, {
+      onBroadcastQueued: (urgency) => this.#gossiper.onBroadcastQueued(urgency),
+      isRelaying: () => !catchUp.isResuming,
+    });
     this.#engine = engine;
     const label = new Label(options.label);
     this.keyring = keyring;
     this.hasKeyOrLabel = keyring !== undefined || options.label !== "";
     const frames = new StreamFrames({ label, compression: options.compression, keyring, random, observer });
     const sender = new PacketSender(engine, label, keyring);
-    const membership = new Membership(engine, sender);
+    const membership = new Membership(engine, sender, {
+      onSuspectPinged: (node) => nodeRepairs.onSuspectPinged(node),
+      onRefutationMissing: (node) => nodeRepairs.onRefutationMissing(node),
+      onLeaveMissed: (node) => nodeRepairs.onLeaveMissed(node),
+      onProcessEndReported: (report) => this.#deathWatch.onProcessEndReported(report),
+      onAddressClaimed: (node, alive, port) => this.#addressClaims.onAddressClaimed(node, alive, port),
+    });
     const pinger = new Pinger({ engine, sender, frames });
     this.pinger = pinger;
     const parts = { engine, sender, frames, pinger, membership };
     this.#parts = parts;
-    const catchUp = new CatchUp(engine, membership, {
+    const catchUp: CatchUp = new CatchUp(engine, membership, {
       ask: (asked, persists) => nodeRepairs.onBehind("cutOff", asked, persists),
       isWaiting: () => this.#repairs.isWaiting("cutOff"),
     });
-    engine.queue.isRelaying = () => !catchUp.isResuming;
-    this.#pushPull = new PushPull(parts, catchUp);
+    const slot = new ExchangeSlot(engine, () => this.#repairs.onSlotReleased());
+    this.#pushPull = new PushPull(parts, catchUp, slot);
     this.#repairs = new RepairScheduler(engine, pinger, this.#pushPull);
-    const nodeRepairs = new NodeRepairs(parts, this.#repairs, this.#pushPull);
-    const responder = new PingResponder(engine, sender, (caller) => nodeRepairs.onPing(caller));
+    const nodeRepairs: NodeRepairs = new NodeRepairs(parts, this.#repairs, this.#pushPull);
+    const responder = new PingResponder(engine, sender, (caller) => nodeRepairs.onCaller(caller));
     this.#responder = responder;
     this.#deathWatch = new DeathWatch(parts);
     this.#receiver = new PacketReceiver(engine, label, keyring, membership, responder, this.#deathWatch);

@@ -131,7 +131,7 @@ export function createEngine(
     broadcasts: new Broadcasts(clock, logger, {
       retransmitMult: options.memberlist.retransmitMult,
       memberCount: () => table.size,
-      onQueued: (urgency) => memberlist.onBroadcastQueued(urgency),
+      onBroadcastQueued: (urgency) => memberlist.onBroadcastQueued(urgency),
       maxQueueDepth: options.maxQueueDepth,
       queueCheckIntervalMs: options.queueCheckIntervalMs,
       messageBytesMax: messageBytesMax(options.memberlist, keyring !== undefined),

@@ -96,7 +96,7 @@ export class RecordingDelegate implements MemberlistDelegate {
     this.queue = new BroadcastQueue({
       retransmitMult: 4,
       nodeCount: () => node.memberlist.nodeCount,
-      onQueued: (urgency) => node.memberlist.onBroadcastQueued(urgency),
+      onBroadcastQueued: (urgency) => node.memberlist.onBroadcastQueued(urgency),
       first: "oldest",
     });
   }

@@ -91,11 +91,10 @@ export class DeathWatch {
   readonly #deathReports: TokenBucket;
 
   constructor(parts: Parts) {
-    const { engine, membership } = parts;
+    const { engine } = parts;
     this.#parts = parts;
     this.streams = new IdleStreams(parts, (name) => this.#onStreamLost(name));
     this.#deathReports = new TokenBucket(DEATH_REPORTS_BURST, DEATH_REPORTS_PER_SECOND, engine.clock.nowMs());
-    if (engine.options.deathWatch) membership.onProcessEndReported = (report) => this.#onDeathReport(report);
   }
 
   /** Closes all idle streams and cancels all checks. */
@@ -111,6 +110,11 @@ export class DeathWatch {
     this.#checks.get(name)?.onPing();
   }
 
+  /** @returns true if this member verifies the report itself. See `MembershipListener`. */
+  onProcessEndReported(report: Readonly<Accusation>): boolean {
+    return this.#parts.engine.options.deathWatch && this.#verifyDeath(report, REPORT_TIMEOUT_MS);
+  }
+
   #onStreamLost(name: string): void {
     const { table, logger } = this.#parts.engine;
     const node = table.get(name);
@@ -123,7 +127,7 @@ export class DeathWatch {
       this.#checks.delete(name);
       if (death === undefined) return;
       // The process may have restarted since the connection was refused, so try one more time.
-      if (!this.#onDeathReport(death, LAST_TIMEOUT_MS)) this.#parts.membership.onProcessEnded(death);
+      if (!this.#verifyDeath(death, LAST_TIMEOUT_MS)) this.#parts.membership.onProcessEnded(death);
     });
     this.#checks.set(name, check);
     check.connect();
@@ -133,7 +137,7 @@ export class DeathWatch {
    * Verifies a report that a node is dead by trying to connect to the node once.
    * @returns false if verification was skipped because of the rate limit.
    */
-  #onDeathReport(report: Readonly<Accusation>, timeoutMs = REPORT_TIMEOUT_MS): boolean {
+  #verifyDeath(report: Readonly<Accusation>, timeoutMs: number): boolean {
     const { incarnation, node, from } = report;
     const { engine: { clock, table }, membership } = this.#parts;
     const target = table.get(node);

@@ -43,7 +43,7 @@ interface Entry {
 export class IdleStreams {
   readonly #parts: Parts;
   readonly #engine: MemberlistEngine;
-  readonly #onLost: (name: string) => void;
+  readonly #onStreamLost: (name: string) => void;
   /** Outbound streams (at most OPENED_MAX) and inbound streams (at most ACCEPTED_MAX), keyed by member name. */
   readonly #opened = new Map<string, Entry>();
   readonly #accepted = new Map<string, Entry>();
@@ -58,11 +58,11 @@ export class IdleStreams {
   /** The size of the node table when `onTick` last ran. Used to tell whether the cluster is growing. */
   #nodeCount = 0;
 
-  /** @param onLost called with the peer's name when a stream closes unexpectedly. */
-  constructor(parts: Parts, onLost: (name: string) => void) {
+  /** @param onStreamLost called with the peer's name when a stream closes unexpectedly. */
+  constructor(parts: Parts, onStreamLost: (name: string) => void) {
     this.#parts = parts;
     this.#engine = parts.engine;
-    this.#onLost = onLost;
+    this.#onStreamLost = onStreamLost;
     this.#isRunning = parts.engine.options.deathWatch;
   }
 
@@ -127,7 +127,7 @@ export class IdleStreams {
     const onEnd = (isGoodbye: boolean) => {
       streams.delete(name);
       this.#failures = 0;
-      if (!isGoodbye) this.#onLost(name);
+      if (!isGoodbye) this.#onStreamLost(name);
     };
     streams.get(name)?.stream.close();
     streams.set(name, { stream: stream.keepOpen({ onEnd }), untilMs: this.#engine.clock.nowMs() + lastsMs });

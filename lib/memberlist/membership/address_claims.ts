@@ -67,7 +67,6 @@ export class AddressClaims {
   constructor(parts: Parts, onLocalMove: () => void) {
     this.#parts = parts;
     this.#onLocalMove = onLocalMove;
-    parts.membership.onAddressClaimed = (node, alive, port) => this.#onClaim(node, alive, port);
   }
 
   stop(): void {
@@ -91,7 +90,7 @@ export class AddressClaims {
    * Handles an `alive` message that lists `node` at a different address.
    * @param alive valid only during the call.
    */
-  #onClaim(node: NodeState, alive: Readonly<Alive>, port: number): void {
+  onAddressClaimed(node: NodeState, alive: Readonly<Alive>, port: number): void {
     const { engine: { counters, local }, membership } = this.#parts;
     const pending = this.#pending.get(node.name);
     if (pending?.expiry.armed) return membership.onConflict(node, alive.addr, port);

@@ -16,6 +16,7 @@ import { SharedCopies } from "../../base/shared_copies.ts";
 import { ANNOUNCED, isCertainEnd, type ReasonKind, type StatusReason } from "../../base/status_reason.ts";
 import { refuseAddress, refuseLoopback } from "../network/address_filter.ts";
 import type { MemberlistEngine } from "../engine.ts";
+import type { MembershipListener } from "./listener.ts";
 import { LocalMember } from "./local_member.ts";
 import { MembershipBroadcasts } from "./membership_broadcasts.ts";
 import { type Accusation, accuse, type Alive, sharedVersions } from "../messages/messages.ts";
@@ -49,45 +50,18 @@ export class Membership {
   readonly #tombstones = new Tombstones();
   readonly #sender: PacketSender;
   readonly #knownStates: TokenBucket;
-  /**
-   * Called when another member reports that a node's process exited.
-   * - If the listener returns true, it must verify the report. If it confirms the exit, it calls
-   *   {@linkcode onProcessEnded}. Otherwise, it calls {@linkcode onDead} to treat the report as an ordinary `dead`
-   *   message, which the node can refute.
-   * - If the listener returns false, the node is marked as suspect, with a short timeout.
-   */
-  onProcessEndReported: ((accusation: Readonly<Accusation>) => boolean) | undefined = undefined;
-  /**
-   * Called when an `alive` message lists a known node (possibly the local node) at a different address. The listener
-   * checks whether the node moved, then calls {@linkcode onMoved} or {@linkcode onConflict}.
-   */
-  onAddressClaimed: ((node: NodeState, alive: Readonly<Alive>, port: number) => void) | undefined = undefined;
+  readonly #listener: MembershipListener;
 
-  /** Called when another member reports a node as suspect or dead even though the node left gracefully. */
-  onLeaveMissed: ((node: NodeState) => void) | undefined = undefined;
-
-  constructor(engine: MemberlistEngine, sender: PacketSender) {
+  constructor(engine: MemberlistEngine, sender: PacketSender, listener: MembershipListener) {
     this.#engine = engine;
     this.#local = engine.local;
+    this.#listener = listener;
     this.#broadcasts = new MembershipBroadcasts(engine.queue, engine.local.name);
     this.self = new LocalMember(engine, this.#broadcasts);
-    this.#suspicions = new Suspicions(engine, sender, (node) => {
-      const unrefutedMs = engine.clock.nowMs() - node.statusChangeMs;
-      this.#declareDead(node, accuse(node, this.#local.name), { ...node.reason, unrefutedMs });
-    });
+    this.#suspicions = new Suspicions(engine, sender, listener, (node) => this.#onSuspicionTimedOut(node));
     this.#room = new TableRoom(engine, this.#suspicions);
     this.#sender = sender;
     this.#knownStates = new TokenBucket(KNOWN_STATES_BURST, KNOWN_STATES_PER_SECOND, engine.clock.nowMs());
-  }
-
-  /** @param listener called when a suspected node answers pings but has not refuted the suspicion. */
-  set onRefutationMissing(listener: (node: NodeState) => void) {
-    this.#suspicions.onRefutationMissing = listener;
-  }
-
-  /** @param listener called after each UDP ping to a suspected node that has not answered yet. */
-  set onSuspectPinged(listener: (node: NodeState) => void) {
-    this.#suspicions.onPinged = listener;
   }
 
   /** Cancels all suspicions. */
@@ -122,7 +96,7 @@ export class Membership {
     else if (isGone(node)) return;
     else if (sameEndpoint(node, alive.addr, port)) this.self.onAlive(alive, port);
     else if (!refuseAddress(this.#engine, alive.addr, "Member", alive.node)) {
-      this.onAddressClaimed?.(node, alive, port);
+      this.#listener.onAddressClaimed(node, alive, port);
     }
   }
 
@@ -160,7 +134,7 @@ export class Membership {
     if (change === "none") {
       const isMissed = claim !== "left" && accusation.from !== this.#local.name;
       if (isMissed && node.status === NodeStatus.left && accusation.incarnation === node.incarnation) {
-        this.onLeaveMissed?.(node);
+        this.#listener.onLeaveMissed(node);
       }
       if (claim === "suspect" && node === this.#local) this.#repeatRefutation(accusation.from);
       return;
@@ -228,7 +202,7 @@ export class Membership {
   }
 
   #suspectBriefly(node: NodeState, accusation: Readonly<Accusation>, reason: StatusReason): void {
-    if (accusation.refused && this.onProcessEndReported?.(accusation) === true) return;
+    if (accusation.refused && this.#listener.onProcessEndReported(accusation)) return;
     if (node.suspicion === undefined) this.#suspect(node, accusation, reason);
     // The node is already suspected. Gossip the message anyway if it has a higher incarnation, because the node needs
     // to know which incarnation to refute.
@@ -240,6 +214,11 @@ export class Membership {
     this.#broadcasts.suspect(accusation);
     this.#engine.metrics.counter("memberlist.msg.suspect", 1);
     this.#engine.table.change(node, { incarnation: accusation.incarnation });
+  }
+
+  #onSuspicionTimedOut(node: NodeState): void {
+    const unrefutedMs = this.#engine.clock.nowMs() - node.statusChangeMs;
+    this.#declareDead(node, accuse(node, this.#local.name), { ...node.reason, unrefutedMs });
   }
 
   /** Sets the node's status to `dead`, or to `left` if the node sent the message about itself. */
@@ -307,7 +286,7 @@ export class Membership {
         return;
       }
     } else if (node.status !== NodeStatus.left) {
-      this.onAddressClaimed?.(node, alive, port);
+      this.#listener.onAddressClaimed(node, alive, port);
       return;
     } else if (changeBy("alive", alive.incarnation, node) === "none") {
       // A node with this name left earlier. Either the message is stale, or a new node took the name. To find out, send

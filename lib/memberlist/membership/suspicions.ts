@@ -31,24 +31,26 @@ import type { NodeState } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
 import { sendPing } from "../ping/send_ping.ts";
 import { Suspicion } from "../state/suspicion.ts";
+import type { MembershipListener } from "./listener.ts";
 
 /** Manages the timeouts for suspected nodes. Each suspicion is stored in the node's {@linkcode NodeState}. */
 export class Suspicions {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
-  readonly #onTimedOut: (node: NodeState) => void;
-  /** Called when a suspected node answers pings but has not refuted the suspicion. */
-  onRefutationMissing: ((node: NodeState) => void) | undefined = undefined;
-  /** Called after each UDP ping to a suspected node that has not answered yet. */
-  onPinged: ((node: NodeState) => void) | undefined = undefined;
+  readonly #listener: MembershipListener;
+  readonly #onSuspicionTimedOut: (node: NodeState) => void;
 
-  /**
-   * @param onTimedOut called when a node fails to refute a suspicion in time. The callback must call {@linkcode end}.
-   */
-  constructor(engine: MemberlistEngine, sender: PacketSender, onTimedOut: (node: NodeState) => void) {
+  /** @param onSuspicionTimedOut called when a node fails to refute a suspicion in time. It must call {@linkcode end}. */
+  constructor(
+    engine: MemberlistEngine,
+    sender: PacketSender,
+    listener: MembershipListener,
+    onSuspicionTimedOut: (node: NodeState) => void,
+  ) {
     this.#engine = engine;
     this.#sender = sender;
-    this.#onTimedOut = onTimedOut;
+    this.#listener = listener;
+    this.#onSuspicionTimedOut = onSuspicionTimedOut;
   }
 
   /** Starts the suspicion timer for a node. The node must not already be under suspicion. */
@@ -143,10 +145,10 @@ export class Suspicions {
 
   #pingAgain(node: NodeState, suspicion: Suspicion, nowMs: number): void {
     suspicion.onPinged(nowMs);
-    if (suspicion.isAnswered) return this.onRefutationMissing?.(node);
+    if (suspicion.isAnswered) return this.#listener.onRefutationMissing(node);
     suspicion.pingSeqNo ??= this.#engine.acks.register(suspicion);
     sendPing(this.#engine, this.#sender, node, suspicion.pingSeqNo);
-    this.onPinged?.(node);
+    this.#listener.onSuspectPinged(node);
   }
 
   #onDeadline(node: NodeState, { confirmations, isConfirmed }: Suspicion): void {
@@ -158,6 +160,6 @@ export class Suspicions {
       LogLevel.info,
       `memberlist: Marking ${node.name} as failed, suspect timeout reached (${confirmations} peer confirmations)`,
     );
-    this.#onTimedOut(node);
+    this.#onSuspicionTimedOut(node);
   }
 }

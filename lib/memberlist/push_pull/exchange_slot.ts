@@ -28,15 +28,16 @@ export interface SlotUse {
 }
 
 export class ExchangeSlot {
-  /** Called when a push/pull finishes, so that a waiting repair can be rescheduled. */
-  onRelease: () => void = () => {};
   readonly #engine: MemberlistEngine;
+  readonly #onSlotReleased: () => void;
   /** The push/pulls in progress. The transport limits how many there can be. */
   readonly #running = new Set<{ untilMs: number }>();
   #restUntilMs = 0;
 
-  constructor(engine: MemberlistEngine) {
+  /** @param onSlotReleased called when a push/pull finishes, so that a waiting repair can be rescheduled. */
+  constructor(engine: MemberlistEngine, onSlotReleased: () => void) {
     this.#engine = engine;
+    this.#onSlotReleased = onSlotReleased;
   }
 
   /** When the next repair can start its push/pull, in monotonic milliseconds. */
@@ -71,7 +72,7 @@ export class ExchangeSlot {
         this.#running.delete(use);
         const restUntilMs = Math.min(latestMs, connectedMs + (clock.nowMs() - connectedMs) / BUSY_SHARE);
         if (isSuccess) this.#restUntilMs = Math.max(this.#restUntilMs, restUntilMs);
-        this.onRelease();
+        this.#onSlotReleased();
       },
     };
   }

@@ -21,7 +21,7 @@ import type { Membership } from "../membership/membership.ts";
 import { decodeErr, MessageType } from "../messages/messages.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import { PushPullMessage } from "../messages/push_pull_messages.ts";
-import { ExchangeSlot } from "./exchange_slot.ts";
+import type { ExchangeSlot } from "./exchange_slot.ts";
 import { OutgoingStates } from "./outgoing_states.ts";
 import type { Partner } from "./partner.ts";
 import type { StreamFrames } from "../network/stream_frames.ts";
@@ -72,14 +72,14 @@ export class PushPull {
   /** The total size in bytes of the requests that are being merged. */
   #mergingBytes = 0;
 
-  constructor(parts: Parts, review: TableReview) {
+  constructor(parts: Parts, review: TableReview, slot: ExchangeSlot) {
     const { engine, membership, frames } = parts;
     this.#parts = parts;
     this.#engine = engine;
     this.#membership = membership;
     this.#frames = frames;
     this.review = review;
-    this.slot = new ExchangeSlot(engine);
+    this.slot = slot;
     this.#merges = new SlicedWork(engine.clock);
     this.#outgoing = new OutgoingStates(engine, frames, this.slot);
   }

@@ -23,9 +23,6 @@ export class NodeRepairs {
     this.#parts = parts;
     this.#repairs = repairs;
     this.#pushPull = pushPull;
-    parts.membership.onRefutationMissing = (node) => this.#onRefutationMissing(node);
-    parts.membership.onSuspectPinged = (node) => this.#onSuspectPinged(node);
-    parts.membership.onLeaveMissed = (node) => this.#onLeaveMissed(node);
   }
 
   /**
@@ -34,7 +31,7 @@ export class NodeRepairs {
    * rejoining.
    * @param about the sender, whose identity may be forged.
    */
-  onPing(about: PingTarget): void {
+  onCaller(about: PingTarget): void {
     const { engine } = this.#parts;
     const { name, address } = about;
     if (!this.#isStranger(name) || refuseAddress(engine, address.ip, "Packet")) return;
@@ -75,7 +72,8 @@ export class NodeRepairs {
     return status === undefined || this.#isAlone && status !== NodeStatus.left;
   }
 
-  #onRefutationMissing(about: NodeState): void {
+  /** Starts a push/pull with a suspected node that answers pings, to fetch its refutation. */
+  onRefutationMissing(about: NodeState): void {
     const persists = () => this.#statusOf(about.name) !== NodeStatus.alive;
     const suspicion = about.suspicion!;
     this.#repairs.report({
@@ -90,7 +88,7 @@ export class NodeRepairs {
    * Called after each UDP ping to a suspected node that has not answered yet. Follows up with a TCP ping. As with
    * regular probes, a TCP ack counts as proof that the node is alive.
    */
-  #onSuspectPinged(about: NodeState): void {
+  onSuspectPinged(about: NodeState): void {
     const { options, table } = this.#parts.engine;
     const suspicion = about.suspicion!;
     if (!options.tcpPings) return;
@@ -107,7 +105,7 @@ export class NodeRepairs {
    * Announces a node's departure again, so that members who missed the news do not report the node as failed. Pings the
    * node first to make sure that it has not rejoined.
    */
-  #onLeaveMissed(about: NodeState): void {
+  onLeaveMissed(about: NodeState): void {
     const { engine: { clock, local, random, table }, membership } = this.#parts;
     const { name } = about;
     // Do nothing if the node table is outdated, because the node may since have rejoined at another address.

@@ -70,8 +70,11 @@ export class RepairScheduler {
     this.#pinger = pinger;
     this.#pushPull = pushPull;
     this.#budget = new TokenBucket(TOKENS_BURST, TOKENS_PER_SECOND, engine.clock.nowMs());
-    // Defer the queue check until after the push/pull's callback, which may make some queued repairs unnecessary.
-    pushPull.slot.onRelease = () => this.#timer.armed && engine.clock.arm(this.#timer, 0);
+  }
+
+  /** Rechecks the queue, but only after the push/pull's callback, which may make some queued repairs unnecessary. */
+  onSlotReleased(): void {
+    if (this.#timer.armed) this.#engine.clock.arm(this.#timer, 0);
   }
 
   /** Queues a request unless an identical one is pending. The repair may start before this method returns. */

@@ -29,7 +29,9 @@ export interface BroadcastQueueOptions {
   /** @returns the current number of nodes, for {@linkcode transmitLimit}. */
   readonly nodeCount: () => number;
   /** Called whenever a message is queued. */
-  readonly onQueued: (urgency: Urgency) => void;
+  readonly onBroadcastQueued: (urgency: Urgency) => void;
+  /** Returns false to stop relaying messages from other members, because they may be stale. */
+  readonly isRelaying?: () => boolean;
   /**
    * Which broadcast goes first when several have the same transmit count. Use "newest" to keep an urgent update from
    * getting stuck behind thousands of older messages.
@@ -94,8 +96,6 @@ class Tier {
  * key can pile up, so the queue's owner must call {@linkcode prune}.
  */
 export class BroadcastQueue {
-  /** Returns whether to relay messages from other members. Should return false if incoming messages may be stale. */
-  isRelaying = (): boolean => true;
   readonly #options: BroadcastQueueOptions;
   /** Tier n holds the messages that have been sent n times. The transmit limit bounds the number of tiers. */
   readonly #tiers: Tier[] = [];
@@ -105,6 +105,10 @@ export class BroadcastQueue {
 
   constructor(options: BroadcastQueueOptions) {
     this.#options = options;
+  }
+
+  isRelaying(): boolean {
+    return this.#options.isRelaying?.() ?? true;
   }
 
   /** The number of queued messages. */
@@ -134,7 +138,7 @@ export class BroadcastQueue {
     const entry = new Entry(slab.copy(message, head), key, onFinished, this.#nextId++);
     this.#insert(entry);
     replaced?.onFinished?.();
-    this.#options.onQueued(urgency);
+    this.#options.onBroadcastQueued(urgency);
   }
 
   /**

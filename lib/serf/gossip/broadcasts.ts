@@ -19,7 +19,7 @@ export interface BroadcastsOptions {
   /** Returns the total member count, regardless of status. The count determines how many times each message is sent. */
   readonly memberCount: () => number;
   /** Called after a message is queued. */
-  readonly onQueued: (urgency: Urgency) => void;
+  readonly onBroadcastQueued: (urgency: Urgency) => void;
   /** Maximum number of messages per queue, enforced periodically. Between checks, a queue can reach twice this size. */
   readonly maxQueueDepth: number;
   /** Interval between queue depth checks, in milliseconds. */
@@ -65,11 +65,11 @@ export class Broadcasts {
     this.#waits = new BroadcastWaits(clock);
     this.#limiter = new LogLimiter(clock, logger, LOG_BURST, LOG_PER_SECOND);
     this.#options = options;
-    const { retransmitMult, memberCount: nodeCount, onQueued, metrics = NO_METRICS } = options;
+    const { retransmitMult, memberCount: nodeCount, onBroadcastQueued, metrics = NO_METRICS } = options;
     this.#measuring = new MeasuringSink(metrics.named("sample", "serf.msgs.sent"));
     const create = (name: string) => ({
       name,
-      queue: new BroadcastQueue({ retransmitMult, nodeCount, onQueued, first: "oldest" }),
+      queue: new BroadcastQueue({ retransmitMult, nodeCount, onBroadcastQueued, first: "oldest" }),
     });
     this.#queues = { intent: create("Intent"), query: create("Query"), event: create("Event") };
     this.#inOrder = [this.#queues.intent, this.#queues.query, this.#queues.event];

@@ -28,6 +28,7 @@ import { PingResponder } from "../../../lib/memberlist/detector/ping_responder.t
 import { Label } from "../../../lib/wire/label.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { SimWorld } from "../../../lib/sim/sim_world.ts";
+import { NO_LISTENER } from "./no_listener.ts";
 
 /** The simulated cluster. */
 export interface GossipClusterOptions {
@@ -161,8 +162,8 @@ class Gossip implements MemberlistDelegate {
     (local as LocalNode).versions = { ...local.versions, pMax: 5 };
     const nodeCount = () => table.size;
     const { retransmitMult } = options;
-    const onQueued = (urgency: Urgency) => gossiper.onBroadcastQueued(urgency);
-    this.#queue = new BroadcastQueue({ retransmitMult, nodeCount, onQueued, first: "oldest" });
+    const onBroadcastQueued = (urgency: Urgency) => gossiper.onBroadcastQueued(urgency);
+    this.#queue = new BroadcastQueue({ retransmitMult, nodeCount, onBroadcastQueued, first: "oldest" });
     const clock = transport.process;
     const engine: MemberlistEngine = {
       clock,
@@ -174,7 +175,7 @@ class Gossip implements MemberlistDelegate {
       local,
       bindPort: local.port,
       table,
-      queue: new BroadcastQueue({ retransmitMult, nodeCount, onQueued, first: "newest" }),
+      queue: new BroadcastQueue({ retransmitMult, nodeCount, onBroadcastQueued, first: "newest" }),
       metrics: NO_METRICS,
       awareness: new Awareness(options.awarenessMaxMultiplier),
       lag: new Lag(clock, true),
@@ -187,7 +188,8 @@ class Gossip implements MemberlistDelegate {
     const sender = new PacketSender(engine, label, undefined);
     const gossiper = new Gossiper(engine, sender);
     const responder = new PingResponder(engine, sender, () => {});
-    const receiver = new PacketReceiver(engine, label, undefined, new Membership(engine, sender), responder);
+    const membership = new Membership(engine, sender, NO_LISTENER);
+    const receiver = new PacketReceiver(engine, label, undefined, membership, responder);
     transport.start({
       onPacket: (from, bytes) => receiver.onPacket(from, bytes),
       newFrameReader: () => ({ scan: () => 0 }),

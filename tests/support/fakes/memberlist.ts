@@ -227,7 +227,7 @@ export function createEngine(
     queue: new BroadcastQueue({
       retransmitMult: 4,
       nodeCount: () => table.size,
-      onQueued: () => {},
+      onBroadcastQueued: () => {},
       first: "newest",
     }),
     awareness: new Awareness(8),

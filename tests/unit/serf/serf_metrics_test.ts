@@ -110,7 +110,7 @@ Deno.test("Broadcasts records the size of each message that is sent", () => {
   const broadcasts = new Broadcasts(clock, SILENT, {
     retransmitMult: 4,
     memberCount: () => 3,
-    onQueued() {},
+    onBroadcastQueued() {},
     maxQueueDepth: 4096,
     queueCheckIntervalMs: 30_000,
     messageBytesMax: 1000,

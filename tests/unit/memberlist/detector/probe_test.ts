@@ -14,6 +14,7 @@ import { StreamFrames } from "../../../../lib/memberlist/network/stream_frames.t
 import { Label } from "../../../../lib/wire/label.ts";
 import { RecordingLogger } from "../../../support/recording_logger.ts";
 import { ack, createEngine, messagesOf, SERF_VSN } from "../../../support/fakes/memberlist.ts";
+import { NO_LISTENER } from "../../../lab/paper/no_listener.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -32,7 +33,7 @@ function begun(helpers = 0) {
   const sender = new PacketSender(engine, label, undefined);
   const frames = new StreamFrames({ label, compression: false, keyring: undefined, random });
   const outcomes: ProbeOutcome[] = [];
-  const membership = new Membership(engine, sender);
+  const membership = new Membership(engine, sender, NO_LISTENER);
   const pinger = new Pinger({ engine, sender, frames });
   const probe = new Probe(
     { engine, membership, sender, frames, pinger },

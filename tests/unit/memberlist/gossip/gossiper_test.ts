@@ -105,9 +105,9 @@ Deno.test("Gossiper: a message that this agent creates is sent to four members a
 
 Deno.test("MembershipBroadcasts: a message counts as own if the local node created it, even about another node, and otherwise as relayed", () => {
   const origins: string[] = [];
-  const onQueued = (urgency: string) => origins.push(urgency);
+  const onBroadcastQueued = (urgency: string) => origins.push(urgency);
   const news = new MembershipBroadcasts(
-    new BroadcastQueue({ retransmitMult: 4, nodeCount: () => 9, onQueued, first: "newest" }),
+    new BroadcastQueue({ retransmitMult: 4, nodeCount: () => 9, onBroadcastQueued, first: "newest" }),
     "me",
   );
   for (const from of ["me", "n3"]) {

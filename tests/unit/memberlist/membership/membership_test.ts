@@ -23,6 +23,7 @@ import {
   World,
 } from "../../../support/fakes/memberlist.ts";
 import { ObservedWorld } from "../worlds.ts";
+import { NO_LISTENER } from "../../../lab/paper/no_listener.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 const ME = { node: "me", addr: Uint8Array.of(127, 0, 0, 1), meta: Uint8Array.of(0xff, 0x80) };
@@ -32,7 +33,7 @@ function createMembership(
   table: NodeTable,
 ): { engine: ReturnType<typeof createEngine>; membership: Membership } {
   const engine = createEngine(table);
-  const membership = new Membership(engine, new PacketSender(engine, new Label(""), undefined));
+  const membership = new Membership(engine, new PacketSender(engine, new Label(""), undefined), NO_LISTENER);
   membership.self.announceAlive();
   return { engine, membership };
 }

@@ -16,7 +16,7 @@ import { createEngine } from "../../../support/fakes/memberlist.ts";
  */
 function fixture(isManual = false) {
   const engine = createEngine(new NodeTable(new SeededRandom(1)));
-  const slot = new ExchangeSlot(engine);
+  const slot = new ExchangeSlot(engine, () => scheduler.onSlotReleased());
   const running: { connect(): void; end(error?: Error): void }[] = [];
   const pings: PingEnd[] = [];
   const exchanged: number[] = [];

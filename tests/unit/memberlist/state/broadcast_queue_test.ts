@@ -28,7 +28,7 @@ function queueOf(nodeCount = 1, retransmitMult = 1, first: "oldest" | "newest" =
   const queue = new BroadcastQueue({
     retransmitMult,
     nodeCount: () => nodeCount,
-    onQueued: () => counts.queued++,
+    onBroadcastQueued: () => counts.queued++,
     first,
   });
   return { queue, counts };
@@ -140,7 +140,7 @@ Deno.test("BroadcastQueue calls onFinished once at the transmit limit, and the c
   equal(queue.size, 1);
 });
 
-Deno.test("BroadcastQueue.queue() copies the message and calls onQueued", () => {
+Deno.test("BroadcastQueue.queue() copies the message and calls onBroadcastQueued", () => {
   const { queue, counts } = queueOf();
   const message = bytes("abc");
   queue.queue(message);
@@ -224,7 +224,7 @@ Deno.test("BroadcastQueue.prune() can drop 300 000 messages at once", () => {
   const queue = new BroadcastQueue({
     retransmitMult: 4,
     nodeCount: () => 1,
-    onQueued: () => {},
+    onBroadcastQueued: () => {},
     first: "oldest",
   });
   const message = new Uint8Array(8);

@@ -11,7 +11,7 @@ function fixture(maxQueueDepth = 4096) {
   const broadcasts = new Broadcasts(clock, logger, {
     retransmitMult: 4,
     memberCount: () => 3,
-    onQueued: () => queued++,
+    onBroadcastQueued: () => queued++,
     maxQueueDepth,
     queueCheckIntervalMs: 30_000,
     messageBytesMax: 1000,
