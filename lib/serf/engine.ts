@@ -1,4 +1,4 @@
-/** State and services shared across the Serf layer. serf.ts creates one {@linkcode SerfEngine} per node. */
+/** State and services shared across the Serf layer. Each node has one {@linkcode SerfEngine}. */
 import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { Memberlist } from "../memberlist/memberlist.ts";
@@ -46,6 +46,16 @@ export type MemberlistCalls = Pick<
   | "sendUser"
 >;
 
+/** The events that the shared state reports. serf_parts.ts connects them. */
+export interface EngineListener {
+  /** Called for each event. Events are not coalesced. */
+  readonly onEvent: (event: SerfEvent) => void;
+  /** Called after a member has failed or left, and before the event that reports it. */
+  readonly onGone: (member: MemberRecord) => void;
+  /** Called when a node that is not in the member table is reported to have left. The snapshot may still list it. */
+  readonly onUnknownLeft: (name: string) => void;
+}
+
 /** The options, operating system interfaces and state shared by all classes in the Serf layer. */
 export interface SerfEngine extends SerfPorts {
   readonly options: SerfOptions;
@@ -54,8 +64,7 @@ export interface SerfEngine extends SerfPorts {
   readonly keyring: Keyring | undefined;
   /** Supplies the warning to report after a key is removed. See {@linkcode KeyManager.warningOnRemoval}. */
   warningOnRemoval?: (key: Uint8Array, done: (warning: string) => void) => void;
-  /** Called when a node that is not in the member table is reported to have left. The snapshot may still list it. */
-  onUnknownLeft?: (name: string) => void;
+  readonly onUnknownLeft: EngineListener["onUnknownLeft"];
   readonly memberlist: MemberlistCalls;
   readonly metrics: MetricsSink;
   readonly state: SerfState;
@@ -87,20 +96,19 @@ export interface OwnedEngine extends SerfEngine {
 /** The framing overhead of a single-message gossip packet: the packet type, message count and message length. */
 const COMPOUND_OVERHEAD_BYTES = 4;
 
-/** @param onEvent called for each event. Events are not coalesced. */
 export function createEngine(
   options: SerfOptions,
   ports: SerfPorts,
   keyring: Keyring | undefined,
   memberlist: MemberlistCalls,
-  onEvent: (event: SerfEvent) => void,
+  { onEvent, onGone, onUnknownLeft }: EngineListener,
 ): OwnedEngine {
   const { clock, logger, random, observer, metrics = NO_METRICS } = ports;
   const localName = options.memberlist.name;
   const memberClock = new LamportClock();
   const eventClock = new LamportClock();
   const queryClock = new LamportClock();
-  const table = new MemberTable(clock, observer, ports.createRecords);
+  const table = new MemberTable(clock, onGone, observer, ports.createRecords);
   const memberLog = new MemberLog(clock, logger);
   const isMember = (name: string) => table.get(name) !== undefined;
   return {
@@ -108,6 +116,7 @@ export function createEngine(
     options,
     localName,
     keyring,
+    onUnknownLeft,
     memberlist,
     metrics,
     state: "alive",

@@ -9,7 +9,7 @@ import { addressOf, type Partner } from "../memberlist/push_pull/partner.ts";
 import type { LinkTestEnd } from "../memberlist/diagnosis/link_tests.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import { type LocalEndpoint, Memberlist } from "../memberlist/memberlist.ts";
-import { createEngine, type OwnedEngine, type SerfState } from "./engine.ts";
+import type { OwnedEngine, SerfState } from "./engine.ts";
 import type { EventReports } from "./event_log/event_log.ts";
 import type { SerfEvent, UserEvent } from "./events.ts";
 import type { Extension } from "./extension.ts";
@@ -68,23 +68,26 @@ export class Serf {
     keyring?: Keyring,
   ) {
     this.memberlist = new Memberlist(options.memberlist, local, ports, keyring);
-    this.#engine = createEngine(options, ports, keyring, this.memberlist, (event) => {
-      if (this.state === "shutdown") return;
-      this.#parts.eventLog.onEvent(event);
-      this.#recovery?.onEvent(event);
-      if ("members" in event) {
-        for (const { name, status } of event.members) this.onMemberStatus(name, status);
-      }
-      onEvent(event);
+    this.#parts = createSerfParts(options, ports, keyring, this.memberlist, {
+      onEvent: (event) => {
+        if (this.state === "shutdown") return;
+        this.#parts.eventLog.onEvent(event);
+        this.#recovery?.onEvent(event);
+        if ("members" in event) {
+          for (const { name, status } of event.members) this.onMemberStatus(name, status);
+        }
+        onEvent(event);
+      },
+      onUnknownLeft: (name) => {
+        this.#recovery?.forget(name);
+        this.onMemberStatus(name, MemberStatus.left);
+      },
+      onVoteLost: () => {
+        this.shutdown();
+        ports.onSelfShutdown?.();
+      },
     });
-    this.#engine.onUnknownLeft = (name) => {
-      this.#recovery?.forget(name);
-      this.onMemberStatus(name, MemberStatus.left);
-    };
-    this.#parts = createSerfParts(this.#engine, () => {
-      this.shutdown();
-      ports.onSelfShutdown?.();
-    });
+    this.#engine = this.#parts.engine;
     if (ports.storage === undefined) return;
     this.#recovery = new Recovery(this.#engine, ports.storage, (member, done) => {
       this.rejoin([member], ({ contacted }) => done(contacted > 0));

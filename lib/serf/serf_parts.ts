@@ -1,5 +1,6 @@
 /** Creates the components of a node's Serf layer and wires them together. */
-import type { SerfEngine } from "./engine.ts";
+import type { Keyring } from "../memberlist/network/keyring.ts";
+import { createEngine, type EngineListener, type MemberlistCalls } from "./engine.ts";
 import { EventLog } from "./event_log/event_log.ts";
 import { SUMMARY_BYTES } from "./event_log/log_messages.ts";
 import { Extension } from "./extension.ts";
@@ -14,11 +15,33 @@ import { QueryResponder } from "./queries/query_responder.ts";
 import { QuerySender } from "./queries/query_sender.ts";
 import { Reaper } from "./members/reaper.ts";
 import { MemberRepairs } from "./members/member_repairs.ts";
+import type { SerfOptions } from "./options.ts";
+import type { SerfPorts } from "./serf_ports.ts";
 
 export type SerfParts = ReturnType<typeof createSerfParts>;
 
-/** @param onVoteLost called if this node loses a name conflict vote and must shut down. */
-export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
+/** The events that the components report to `Serf`. */
+export interface SerfListener extends Pick<EngineListener, "onEvent" | "onUnknownLeft"> {
+  /** Called if this node loses a name conflict vote and must shut down. */
+  readonly onVoteLost: () => void;
+}
+
+export function createSerfParts(
+  options: SerfOptions,
+  ports: SerfPorts,
+  keyring: Keyring | undefined,
+  memberlist: MemberlistCalls,
+  { onEvent, onUnknownLeft, onVoteLost }: SerfListener,
+) {
+  const engine = createEngine(options, ports, keyring, memberlist, {
+    onEvent,
+    onUnknownLeft,
+    onGone: (member) => {
+      reaper.onGone(member);
+      repairs.onGone();
+      engine.collector.onGone(member.name);
+    },
+  });
   const reaper = new Reaper(engine);
   const repairs = new MemberRepairs(engine);
   const nodeEvents = new NodeEvents(engine);
@@ -33,12 +56,8 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const keys = new KeyManager(engine, querySender);
   const conflicts = new NameConflicts(engine, querySender, onVoteLost);
   const leaver = new Leaver(engine, intents, eventLog.sender, conflicts);
-  engine.table.onGone = (member) => {
-    reaper.onGone(member);
-    repairs.onFailed();
-    engine.collector.onGone(member.name);
-  };
   return {
+    engine,
     reaper,
     repairs,
     nodeEvents,

@@ -84,14 +84,15 @@ export class EventLog {
   readonly #parts: LogParts;
 
   constructor(engine: SerfEngine) {
-    const parts = createLogParts(engine);
+    const parts = createLogParts(engine, {
+      onGap: (gap) => this.onGap(gap),
+      onLate: (sender, count) => this.onLate(sender, count),
+      onFetchReply: (reply, tookMs) => this.#onFetchReply(reply, tookMs),
+    });
     this.#parts = parts;
     this.#engine = engine;
     this.intake = new EventIntake(engine, parts);
     this.sender = new EventSender(engine, parts, this.intake);
-    parts.gaps.onGap = (gap) => this.onGap(gap);
-    parts.gaps.onCountedLate = (sender, count) => this.onLate(sender, count);
-    parts.fetcher.onReply = (reply, tookMs) => this.#onReply(reply, tookMs);
   }
 
   /** Undefined if there is no snapshot. */
@@ -309,7 +310,7 @@ export class EventLog {
     if (store.lacking.size > 0) fetcher.hurry(false);
   }
 
-  #onReply(reply: LogMessage, tookMs: number): boolean {
+  #onFetchReply(reply: LogMessage, tookMs: number): boolean {
     if (this.#parts.floor.onMessage(reply)) {
       this.#parts.fetcher.compare(reply.from);
       return true;

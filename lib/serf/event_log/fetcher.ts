@@ -36,6 +36,14 @@ interface Parts {
   readonly peers: Peers;
 }
 
+export interface FetchListener {
+  /**
+   * @param tookMs the round-trip time. Infinity means that the reply was slow, so the event ages are unreliable.
+   * @returns true if the reply contained new events, or if the fetch must be repeated.
+   */
+  onFetchReply(reply: LogMessage, tookMs: number): boolean;
+}
+
 /**
  * Fetches missing events. A single request covers all logs.
  *
@@ -45,18 +53,13 @@ interface Parts {
  */
 export class Fetcher {
   /**
-   * Handles a reply.
-   * @param tookMs the round-trip time. Infinity means that the reply was slow, so the event ages are unreliable.
-   * @returns true if the reply contained new events, or if the fetch must be repeated.
-   */
-  onReply: (reply: LogMessage, tookMs: number) => boolean = () => false;
-  /**
    * The log of events sent by this node. When comparing logs, this node includes its latest event number so that the
    * other member can catch up too.
    */
   ownLog: SenderLog | undefined = undefined;
   readonly #engine: SerfEngine;
   readonly #parts: Parts;
+  readonly #listener: FetchListener;
   readonly #timer = new Timer(() => this.#fetch());
   /** The names of the members that this node is currently fetching from. At most RUNNING_MAX entries. */
   readonly #running = new Set<string>();
@@ -69,9 +72,10 @@ export class Fetcher {
   #newsMs = -Infinity;
   #attempts = 0;
 
-  constructor(engine: SerfEngine, parts: Parts) {
+  constructor(engine: SerfEngine, parts: Parts, listener: FetchListener) {
     this.#engine = engine;
     this.#parts = parts;
+    this.#listener = listener;
   }
 
   /** True if fetches have returned nothing for a long time, and no member has rejoined in the meantime. */
@@ -158,7 +162,7 @@ export class Fetcher {
       if (this.#awaited === name) this.#awaited = undefined;
       const tookMs = clock.nowMs() - sentMs;
       const hasNews = reply !== undefined &&
-        this.onReply(reply, tookMs <= this.#marginMs ? tookMs : Infinity);
+        this.#listener.onFetchReply(reply, tookMs <= this.#marginMs ? tookMs : Infinity);
       if (hasNews) this.#newsMs = clock.nowMs();
       const isFull = hasNews &&
         reply.events.reduce((sum, { message }) => sum + message.length, 0) >= FULL_BYTES;

@@ -48,22 +48,28 @@ interface Parts {
   readonly delivery: Delivery;
 }
 
+/** `EventLog` passes these events on to the agent, and documents them. */
+export interface GapListener {
+  onGap(gap: EventGap): void;
+  onLate(sender: string, count: number): void;
+}
+
 export class GapReports {
   /** Missed events, keyed by sender name. The map keeps only the most recently affected senders, up to SENDERS_MAX. */
   readonly missed = new Map<string, MissedEvents>();
-  onGap: (gap: EventGap) => void = () => {};
-  onCountedLate: (sender: string, count: number) => void = () => {};
   /** Called after gaps in a log are reported. */
   onReported: (log: SenderLog) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: Parts;
+  readonly #listener: GapListener;
   readonly #limiter: LogLimiter;
   readonly #timer = new Timer(() => this.#onTimer());
   #isAfterPause = false;
 
-  constructor(engine: SerfEngine, parts: Parts) {
+  constructor(engine: SerfEngine, parts: Parts, listener: GapListener) {
     this.#engine = engine;
     this.#parts = parts;
+    this.#listener = listener;
     this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
   }
 
@@ -109,7 +115,7 @@ export class GapReports {
     if (sender === undefined || known === undefined || known.late === known.missed) return;
     this.#engine.metrics.counter("serf.user_events.late", count);
     this.missed.set(sender, { ...known, late: Math.min(known.missed, known.late + count) });
-    this.onCountedLate(sender, Math.min(count, known.missed - known.late));
+    this.#listener.onLate(sender, Math.min(count, known.missed - known.late));
     if (known.late + count < known.missed) return;
     this.#limiter.log(LogLevel.info, `serf: All missed user events from ${describe(sender)} have arrived`);
   }
@@ -131,7 +137,7 @@ export class GapReports {
       `serf: Missed ${what}. Missed events will be delivered late if another member still has them`,
     );
     this.onReported(log);
-    this.onGap({ sender, log: log.id, count });
+    this.#listener.onGap({ sender, log: log.id, count });
   }
 
   #onTimer(): void {

@@ -36,17 +36,21 @@ const SWEEP_MS_MIN = 1_000;
 const SWEEP_MS_MAX = 60_000;
 const LOGS_PER_BUCKET = 4;
 
-export class LogStore {
-  /** The logs with missing events. */
-  readonly lacking = new Set<SenderLog>();
-  /** Called before undelivered events are evicted. The callback must deliver them. */
-  onCrowded: (log: SenderLog) => void = () => {};
+export interface StoreListener {
+  /** Called before undelivered events are evicted. The listener must deliver them. */
+  onCrowded(log: SenderLog): void;
   /**
    * Called after a log is evicted.
    * @param last the send time of the last known event in the log.
    */
-  onForgotten: (last: Moment) => void = () => {};
+  onForgotten(last: Moment): void;
+}
+
+export class LogStore {
+  /** The logs with missing events. */
+  readonly lacking = new Set<SenderLog>();
   readonly #engine: SerfEngine;
+  readonly #listener: StoreListener;
   // All known logs, keyed by ID. At most LOGS_MAX entries.
   readonly #logs = new Map<number, SenderLog>();
   /** Maps each log to its hash. Contains only the logs that this node compares with other members. */
@@ -56,8 +60,9 @@ export class LogStore {
   #listedDigest = 0;
   #bytes = 0;
 
-  constructor(engine: SerfEngine) {
+  constructor(engine: SerfEngine, listener: StoreListener) {
     this.#engine = engine;
+    this.#listener = listener;
   }
 
   /** An unsigned hash of the highest event number in each active log. */
@@ -171,7 +176,7 @@ export class LogStore {
 
   #drop(log: SenderLog, count: number): void {
     if (count === 0) return;
-    if (log.firstWaiting < count) this.onCrowded(log);
+    if (log.firstWaiting < count) this.#listener.onCrowded(log);
     this.#bytes -= log.bytes;
     log.drop(count);
     this.#bytes += log.bytes;
@@ -200,7 +205,7 @@ export class LogStore {
     this.#list(log, false, false);
     this.lacking.delete(log);
     this.#logs.delete(log.id);
-    this.onForgotten(log.last);
+    this.#listener.onForgotten(log.last);
   }
 
   #sweep(): void {

@@ -66,7 +66,7 @@ export class Intents {
     const member = table.get(node);
     if (member === undefined) {
       const isNew = this.#remember(lTime, node);
-      if (isNew) this.#engine.onUnknownLeft?.(node);
+      if (isNew) this.#engine.onUnknownLeft(node);
       return isNew;
     }
     if (node === localName && state === "alive") {
@@ -100,7 +100,7 @@ export class Intents {
   onListedLeft(lTime: LamportTime, node: string): void {
     const { table } = this.#engine;
     const member = table.get(node);
-    if (member === undefined) return this.#engine.onUnknownLeft?.(node);
+    if (member === undefined) return this.#engine.onUnknownLeft(node);
     // Trust the push/pull only if the cluster has no older agents. Check failed members too: just after a partition
     // heals, the peer that sent the push/pull may itself still be marked as failed.
     const isExact = table.isAllModern && table.countOlder(MemberStatus.failed) === 0;

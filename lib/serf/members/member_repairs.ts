@@ -54,10 +54,10 @@ export class MemberRepairs {
   }
 
   /**
-   * Call this when a member fails. The first reconnect attempt has a random delay, so that nodes do not all try at the
-   * same time.
+   * Call this when a member fails or leaves. The first reconnect attempt has a random delay, so that nodes do not all
+   * try at the same time.
    */
-  onFailed(): void {
+  onGone(): void {
     const { clock, random, options, state, table } = this.#engine;
     if (state !== "alive" || table.failed.length === 0) return;
     this.#armFailed();
@@ -76,7 +76,7 @@ export class MemberRepairs {
   /** Call this after the options change. */
   rearm(): void {
     this.#engine.clock.disarm(this.#reconnectTimer);
-    this.onFailed();
+    this.onGone();
   }
 
   /** Call this when the local node leaves or shuts down. */

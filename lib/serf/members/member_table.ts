@@ -96,14 +96,19 @@ export class MemberTable {
   readonly #olderCounts: number[] = [0, 0, 0, 0, 0];
   readonly #clock: Clock;
   readonly #observer: MemberObserver | undefined;
+  readonly #onGone: (member: MemberRecord) => void;
   #revision = 0;
 
-  /** Called after a member has failed or left. */
-  onGone: (member: MemberRecord) => void = () => {};
-
-  constructor(clock: Clock, observer?: MemberObserver, createRecords?: CorePorts["createRecords"]) {
+  /** @param onGone called after a member has failed or left. */
+  constructor(
+    clock: Clock,
+    onGone: (member: MemberRecord) => void,
+    observer?: MemberObserver,
+    createRecords?: CorePorts["createRecords"],
+  ) {
     this.#byName = createRecords?.("members") ?? new Map();
     this.#clock = clock;
+    this.#onGone = onGone;
     this.#observer = observer;
   }
 
@@ -195,7 +200,7 @@ export class MemberTable {
     if (list === undefined) return changed;
     this.#places.set(changed.name, list.length);
     list.push(changed);
-    this.onGone(changed);
+    this.#onGone(changed);
     return changed;
   }
 

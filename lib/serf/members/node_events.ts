@@ -45,7 +45,7 @@ export class NodeEvents {
   onListedLeft(name: string, incarnation: number): void {
     const { table } = this.#engine;
     const member = table.get(name);
-    if (member === undefined) return this.#engine.onUnknownLeft?.(name);
+    if (member === undefined) return this.#engine.onUnknownLeft(name);
     if (member.returnIncarnation === 0) return;
     if (incarnation >= member.returnIncarnation) table.note(member, { returnIncarnation: 0 });
   }

@@ -7,7 +7,8 @@ import type { ListedMember, MemberEvent } from "../../../lib/serf/members/member
 import { MEMBER_STATUS_NAMES } from "../../../lib/serf/members/member.ts";
 import { encodeQuery, type QueryMessage } from "../../../lib/serf/queries/query_messages.ts";
 import { resolveSerfOptions, type SerfOptionOverrides } from "../../../lib/serf/options.ts";
-import { createSerfParts } from "../../../lib/serf/serf_parts.ts";
+import type { MemberRecord } from "../../../lib/serf/members/member_table.ts";
+import { createSerfParts, type SerfParts } from "../../../lib/serf/serf_parts.ts";
 import type { SerfPorts } from "../../../lib/serf/serf_ports.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SIM_REGEX } from "../../../lib/sim/sim_regex.ts";
@@ -31,10 +32,29 @@ export interface EngineOverrides {
   readonly keyring?: Keyring | undefined;
   readonly memberlist?: Partial<MemberlistCalls>;
   onEvent?(event: SerfEvent): void;
+  onUnknownLeft?(name: string): void;
+  /** Only for {@linkcode makeEngine}. */
+  onGone?(member: MemberRecord): void;
+  /** Only for {@linkcode makeParts}. */
+  onVoteLost?(): void;
 }
+
+/** For the parts of an event log that runs without an `EventLog`. */
+export const NO_LOG_LISTENER = { onGap() {}, onLate() {}, onFetchReply: () => false };
 
 /** Creates the engine of the local node "me". The member table is empty. */
 export function makeEngine(overrides: EngineOverrides = {}): OwnedEngine {
+  const engine: OwnedEngine = createEngine(...argumentsOf(overrides, () => engine));
+  return engine;
+}
+
+/** Like {@linkcode makeEngine}, with all parts. */
+export function makeParts(overrides: EngineOverrides = {}): SerfParts {
+  const parts: SerfParts = createSerfParts(...argumentsOf(overrides, () => parts.engine));
+  return parts;
+}
+
+function argumentsOf(overrides: EngineOverrides, engineOf: () => OwnedEngine) {
   const { memberlist, ...options } = overrides.options ?? {};
   const ports: SerfPorts = {
     clock: new SimClock(),
@@ -44,14 +64,15 @@ export function makeEngine(overrides: EngineOverrides = {}): OwnedEngine {
     regex: SIM_REGEX,
     ...overrides.ports,
   };
-  const engine: OwnedEngine = createEngine(
+  return [
     resolveSerfOptions({ ...options, memberlist: { ...memberlist, name: "me" } }),
     ports,
     overrides.keyring,
     {
       local: makeNode("me"),
       get aliveCount() {
-        return engine.table.size - engine.table.left.length - engine.table.failed.length;
+        const { table } = engineOf();
+        return table.size - table.left.length - table.failed.length;
       },
       nodes: [],
       askUser: () => {},
@@ -68,9 +89,8 @@ export function makeEngine(overrides: EngineOverrides = {}): OwnedEngine {
       gossipLong: () => {},
       ...overrides.memberlist,
     },
-    (event) => overrides.onEvent?.(event),
-  );
-  return engine;
+    { onEvent() {}, onUnknownLeft() {}, onGone() {}, onVoteLost() {}, ...overrides },
+  ] as const;
 }
 
 /** Creates all parts. The local node "me" and the nodes in `names` are alive members. */
@@ -87,7 +107,7 @@ export function partsFixture(
   const sent: { to: string; message: Uint8Array }[] = [];
   const sentLong: Uint8Array[] = [];
   const world = { minorities: 0, onQuery: (_query: QueryEvent) => {} };
-  const engine = makeEngine({
+  const parts = makeParts({
     ports: { clock, logger, ...more },
     options,
     keyring,
@@ -102,8 +122,9 @@ export function partsFixture(
         world.onQuery(event);
       } else events.push(event);
     },
+    onVoteLost: () => world.minorities++,
   });
-  const parts = createSerfParts(engine, () => world.minorities++);
+  const { engine } = parts;
   for (const name of ["me", ...names]) parts.nodeEvents.onJoin(makeNode(name));
   events.length = 0;
   logger.take();
@@ -171,7 +192,7 @@ export function modernFixture(names: string[], options: Partial<SerfOptionOverri
     const to = nodes.find((node) => node.address.equals(address))?.name;
     list.push({ to, message: message.slice(), done });
   };
-  const engine = makeEngine({
+  const parts = makeParts({
     ports: { metrics },
     options,
     memberlist: {
@@ -187,7 +208,7 @@ export function modernFixture(names: string[], options: Partial<SerfOptionOverri
       if (event.type === "query") world.onQuery(event);
     },
   });
-  const parts = createSerfParts(engine, () => {});
+  const { engine } = parts;
   /** The first peer has the address that {@linkcode queryMessage} uses. */
   const join = (name: string, meta = encodeMeta(new Map(), 5)) => {
     nodes.push(makeNode(name, `127.0.0.${nodes.length + 1}`, 7000, meta));

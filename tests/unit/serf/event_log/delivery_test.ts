@@ -11,6 +11,7 @@ import {
   logMessage,
   makeEngine,
   modernFixture,
+  NO_LOG_LISTENER,
 } from "../../../support/fakes/serf_parts.ts";
 import { createLogMessage, decodeLogMessage } from "../../../../lib/serf/event_log/log_messages.ts";
 import { createLogParts } from "../../../../lib/serf/event_log/log_parts.ts";
@@ -296,7 +297,7 @@ Deno.test("a shutdown sends and acknowledges the unsent events, and then sends n
 /** Starts an event log that saves its positions on `disk`. */
 function startOn(disk: SimDisk) {
   const { engine, clock, delivered } = modernFixture(["a"]);
-  const parts = createLogParts(engine);
+  const parts = createLogParts(engine, NO_LOG_LISTENER);
   const storage = disk.open();
   const earlier = continueEarlierRun(engine, parts, { ending: "stopped", eventTime: 0n }, storage);
   const file = new PositionFile(engine, parts, storage, earlier, () => {});

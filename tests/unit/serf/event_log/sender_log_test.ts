@@ -6,6 +6,8 @@ import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 import { ACTIVE_MS, KEEP_MS, LOGS_MAX, LogStore } from "../../../../lib/serf/event_log/log_store.ts";
 import { parsePositions, POSITIONS_HEADER } from "../../../../lib/serf/event_log/position_lines.ts";
 
+const NO_LISTENER = { onCrowded() {}, onForgotten() {} };
+
 const createLog = () => new SenderLog(1, { atMs: 0, lTime: 0n });
 
 function add(log: SenderLog, number: number): boolean {
@@ -90,9 +92,8 @@ function store(logs: LogStore, id: number, number: number, { atMs = 0, message =
 }
 
 Deno.test("LogStore evicts the least recently active logs every time it fills up", () => {
-  const logs = new LogStore(makeEngine());
   let forgotten = 0;
-  logs.onForgotten = () => forgotten++;
+  const logs = new LogStore(makeEngine(), { ...NO_LISTENER, onForgotten: () => forgotten++ });
   const count = LOGS_MAX + 1_100;
   for (let id = 1; id <= count; id++) {
     store(logs, id, 1, { atMs: id === 1 ? count : id });
@@ -100,13 +101,13 @@ Deno.test("LogStore evicts the least recently active logs every time it fills up
   }
   deepEqual([1, 2, 5_000].map((id) => logs.get(id)?.id), [1, undefined, 5_000]);
   equal(forgotten, count - logs.size);
-  const rest = new LogStore(makeEngine());
+  const rest = new LogStore(makeEngine(), NO_LISTENER);
   for (const { id } of logs.all()) store(rest, id, 1);
   deepEqual([logs.bytes, logs.digest, logs.listedDigest], [rest.bytes, rest.digest, rest.listedDigest]);
 });
 
 Deno.test("LogStore stays near 16 MiB during a long flood, at the expense of the flooding sender", () => {
-  const logs = new LogStore(makeEngine());
+  const logs = new LogStore(makeEngine(), NO_LISTENER);
   const message = new Uint8Array(16_000);
   const quiet = store(logs, 1, 1, { message });
   for (let number = 1; number <= 2_000; number++) {
@@ -119,7 +120,7 @@ Deno.test("LogStore stays near 16 MiB during a long flood, at the expense of the
 
 Deno.test("LogStore expires events and reported gaps first, and later stops comparing the idle log", () => {
   const engine = makeEngine();
-  const logs = new LogStore(engine);
+  const logs = new LogStore(engine, NO_LISTENER);
   const log = store(logs, 1, 2);
   log.gaps[0].isReported = true;
   takeAll(log);
@@ -139,7 +140,7 @@ Deno.test("LogStore expires events and reported gaps first, and later stops comp
 });
 
 Deno.test("LogStore narrows a difference down to a few logs, and takes turns if too many differ", () => {
-  const [ours, theirs] = [new LogStore(makeEngine()), new LogStore(makeEngine())];
+  const [ours, theirs] = [new LogStore(makeEngine(), NO_LISTENER), new LogStore(makeEngine(), NO_LISTENER)];
   const differing = () => ours.differing(theirs.buckets(), 20).map(({ id }) => id);
   for (let id = 1; id <= 60; id++) for (const logs of [ours, theirs]) store(logs, id, 1);
   deepEqual(differing(), []);

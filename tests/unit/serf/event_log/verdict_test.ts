@@ -1,6 +1,6 @@
 import { judge, type Numbered, type Unnumbered } from "../../../../lib/serf/event_log/verdict.ts";
 import { deepEqual, equal } from "../../../support/assert.ts";
-import { makeEngine } from "../../../support/fakes/serf_parts.ts";
+import { makeEngine, NO_LOG_LISTENER } from "../../../support/fakes/serf_parts.ts";
 import { createLogParts } from "../../../../lib/serf/event_log/log_parts.ts";
 import { continueEarlierRun } from "../../../../lib/serf/event_log/earlier_run.ts";
 import { POSITIONS_HEADER } from "../../../../lib/serf/event_log/position_lines.ts";
@@ -60,7 +60,7 @@ for (
 Deno.test("without a snapshot, saved positions are used only by the node with exactly the same name", () => {
   for (const node of ["me", "m", "me2"]) {
     const engine = makeEngine();
-    const parts = createLogParts(engine);
+    const parts = createLogParts(engine, NO_LOG_LISTENER);
     const line = JSON.stringify({ node, clock: "9", joined: [7, 0, "3"], records: ["run"] });
     const storage = { read: () => ascii(`${POSITIONS_HEADER}${line}\n`) };
     const { records, discarded } = continueEarlierRun(
@@ -78,7 +78,7 @@ const PARTNER = { lTime: 5n, cluster: 7, listsThisNode: false, hasEvents: true, 
 /** A node that joined cluster 7 at 100 s, when the Lamport time was 5. */
 function joined() {
   const engine = makeEngine();
-  const { floor } = createLogParts(engine);
+  const { floor } = createLogParts(engine, NO_LOG_LISTENER);
   floor.start(0n);
   engine.eventClock.witness(20n);
   engine.clock.runFor(100_000);

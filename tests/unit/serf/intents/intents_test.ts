@@ -12,7 +12,7 @@ import { makeEngine, partsFixture } from "../../../support/fakes/serf_parts.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;
 
-function fixture() {
+function fixture(onUnknownLeft = (_name: string) => {}) {
   const clock = new SimClock();
   const logger = new RecordingLogger();
   const events: MemberEvent[] = [];
@@ -25,6 +25,7 @@ function fixture() {
         return undefined;
       },
     },
+    onUnknownLeft,
     onEvent: (event) => {
       if (event.type === "member-reap") calls.push(`prune ${event.members[0]!.name}`);
       else if (event.type !== "user" && event.type !== "query") events.push(event);
@@ -281,9 +282,8 @@ Deno.test("D.8: a leave from a push/pull is gossiped only for a failed member, a
 });
 
 Deno.test("a leave of an unknown node is reported once, and not after a newer join", () => {
-  const f = fixture();
   const reported: string[] = [];
-  f.engine.onUnknownLeft = (name) => void reported.push(name);
+  const f = fixture((name) => void reported.push(name));
   f.intents.onJoin(6n, "returned");
   for (const name of ["left", "left", "returned"]) f.intents.onLeave(5n, name, false);
   deepEqual(reported, ["left"]);

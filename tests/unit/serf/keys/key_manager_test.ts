@@ -15,9 +15,8 @@ import {
   type QueryParams,
   type QuerySender,
 } from "../../../../lib/serf/queries/query_sender.ts";
-import { createSerfParts } from "../../../../lib/serf/serf_parts.ts";
 import { makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
-import { encoded, makeEngine } from "../../../support/fakes/serf_parts.ts";
+import { encoded, makeEngine, makeParts } from "../../../support/fakes/serf_parts.ts";
 
 /** A manager in a cluster of the nodes `a`, `b`, .... `send` replaces QuerySender.send(). */
 function makeManager(
@@ -26,9 +25,8 @@ function makeManager(
   send: QuerySender["send"],
   keyring?: Keyring,
 ): KeyManager {
-  const engine = makeEngine({ ports, keyring });
+  const { engine, querySender } = makeParts({ ports, keyring });
   for (const name of "abcd".slice(0, nodeCount)) engine.table.add(makeNode(name), MemberStatus.alive, 0n);
-  const { querySender } = createSerfParts(engine, () => {});
   querySender.send = send;
   return new KeyManager(engine, querySender);
 }

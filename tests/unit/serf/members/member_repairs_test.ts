@@ -23,10 +23,10 @@ function fixture(size: number) {
       repair: (request) => void reported.push({ ...request, atMs: clock.nowMs() }),
       suspect: (name) => void suspected.push(name),
     },
+    onGone: () => repairs.onGone(),
   });
   const { table } = engine;
   const repairs = new MemberRepairs(engine);
-  table.onGone = () => repairs.onFailed();
   let port = 1;
   const add = (name: string, status: MemberStatus, at = port++) =>
     table.setStatus(table.add(makeNode(name, "127.0.0.1", at), alive, 0n), status);

@@ -14,7 +14,7 @@ function names(members: readonly { name: string }[]): string[] {
 }
 
 Deno.test("MemberTable.add() copies address, versions, tags and status", () => {
-  const table = new MemberTable(new SimClock());
+  const table = new MemberTable(new SimClock(), () => {});
   const node = makeNode("a", "10.0.0.1", 7000, ascii("web"));
   const member = table.add(node, leaving, 9n);
   equal(table.get("a"), member);
@@ -29,7 +29,7 @@ Deno.test("MemberTable.add() copies address, versions, tags and status", () => {
 });
 
 Deno.test("MemberTable does not pick up a node's new address and tags until refresh() is called", () => {
-  const table = new MemberTable(new SimClock());
+  const table = new MemberTable(new SimClock(), () => {});
   const node = makeNode("a", "10.0.0.1", 7000, ascii("web"));
   table.add(node, alive, 0n);
   const member = liveMember(table, "a");
@@ -45,7 +45,7 @@ Deno.test("MemberTable does not pick up a node's new address and tags until refr
 });
 
 Deno.test("MemberTable.all keeps the order in which members became known", () => {
-  const table = new MemberTable(new SimClock());
+  const table = new MemberTable(new SimClock(), () => {});
   for (const name of ["c", "a", "b"]) table.add(makeNode(name), alive, 0n);
   table.setStatus(table.get("a")!, failed);
   deepEqual(names(table.all), ["c", "a", "b"]);
@@ -55,7 +55,7 @@ Deno.test("MemberTable.all keeps the order in which members became known", () =>
 });
 
 Deno.test("MemberTable.revision increases with every visible change, and not otherwise", () => {
-  const table = new MemberTable(new SimClock());
+  const table = new MemberTable(new SimClock(), () => {});
   for (const name of ["a", "b"]) table.add(makeNode(name), alive, 0n);
   const [member, other] = [liveMember(table, "a"), liveMember(table, "b")];
   const before = table.revision;
@@ -75,7 +75,7 @@ Deno.test("MemberTable.revision increases with every visible change, and not oth
 
 Deno.test("MemberTable.setStatus() records when a member failed, and keeps that time when the member is marked as left", () => {
   const clock = new SimClock();
-  const table = new MemberTable(clock);
+  const table = new MemberTable(clock, () => {});
   table.add(makeNode("a"), alive, 0n);
   const member = liveMember(table, "a");
   table.setStatus(member, failed); // at time 0, which must not mean "unset"
@@ -87,10 +87,9 @@ Deno.test("MemberTable.setStatus() records when a member failed, and keeps that 
   equal(member.goneMs, 100);
 });
 
-Deno.test("MemberTable.onGone() is called for each member that fails or leaves", () => {
-  const table = new MemberTable(new SimClock());
+Deno.test("MemberTable calls onGone for each member that fails or leaves", () => {
   const gone: string[] = [];
-  table.onGone = (member) => gone.push(`${member.name} ${member.status}`);
+  const table = new MemberTable(new SimClock(), (member) => gone.push(`${member.name} ${member.status}`));
   const a = table.add(makeNode("a"), alive, 0n);
   table.setStatus(a, leaving);
   table.setStatus(a, left);
@@ -100,7 +99,7 @@ Deno.test("MemberTable.onGone() is called for each member that fails or leaves",
 });
 
 Deno.test("MemberTable replaces the record of a member, and leaves earlier records as they were", () => {
-  const table = new MemberTable(new SimClock());
+  const table = new MemberTable(new SimClock(), () => {});
   const old = table.add(makeNode("a"), alive, 1n);
   table.note(old, { statusTime: 5n });
   // This change also begins with the old record. It must not undo the first one.
@@ -113,7 +112,7 @@ Deno.test("MemberTable replaces the record of a member, and leaves earlier recor
 });
 
 Deno.test("MemberTable throws for a member that it does not have", () => {
-  const table = new MemberTable(new SimClock());
+  const table = new MemberTable(new SimClock(), () => {});
   const old = table.add(makeNode("a"), alive, 0n);
   table.erase(old);
   throws(() => table.setStatus(old, failed), { name: "AssertionError" });
@@ -127,7 +126,7 @@ Deno.test("MemberTable erases a failed member whose record was replaced by an eq
       return super.set(name, copy(record));
     }
   }
-  const table = new MemberTable(new SimClock(), undefined, () => new Copies());
+  const table = new MemberTable(new SimClock(), () => {}, undefined, () => new Copies());
   const member = table.add(makeNode("a"), alive, 0n);
   table.setStatus(member, failed);
   table.erase(member);
@@ -138,7 +137,7 @@ Deno.test("MemberTable keeps lists and counts consistent with the members, for a
   const statuses = [alive, leaving, left, failed];
   const step = fc.record({ name: fc.constantFrom("a", "b", "c", "d", "e"), to: fc.nat(4) });
   fc.assert(fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-    const table = new MemberTable(new SimClock());
+    const table = new MemberTable(new SimClock(), () => {});
     for (const { name, to } of steps) {
       const member = table.get(name);
       if (member === undefined) table.add(makeNode(name), alive, 0n);
@@ -155,7 +154,7 @@ Deno.test("MemberTable keeps lists and counts consistent with the members, for a
 
 Deno.test("MemberTable erases 100,000 members in time comparable to adding them", () => {
   const nodes = Array.from({ length: 100_000 }, (_, i) => makeNode(`n${i}`));
-  const table = new MemberTable(new SimClock());
+  const table = new MemberTable(new SimClock(), () => {});
   const addMs = cpuMsOf(() => nodes.forEach((node) => table.add(node, alive, 0n)));
   const eraseMs = cpuMsOf(() => {
     // Visits each index once, with large steps: 7919 and the number of nodes have no common factor.
@@ -166,7 +165,7 @@ Deno.test("MemberTable erases 100,000 members in time comparable to adding them"
 });
 
 Deno.test("MemberTable.isAllModern is false while an older member is alive or leaving", () => {
-  const table = new MemberTable(new SimClock());
+  const table = new MemberTable(new SimClock(), () => {});
   const modern = (name: string) => makeNode(name, "127.0.0.1", 7946, encodeMeta(new Map(), 5));
   table.add(modern("a"), alive, 0n);
   equal(table.isAllModern, true);
@@ -190,12 +189,12 @@ Deno.test("MemberTable.isAllModern is false while an older member is alive or le
 Deno.test("a member's record has the copies of services that its metadata advertises", () => {
   const copies = [{ service: "web", value: "80", state: "failing", weight: 100 }] as const;
   const node = makeNode("a", "127.0.0.1", 7946, encodeMeta(new Map(), 5, copies));
-  deepEqual(new MemberTable(new SimClock()).add(node, alive, 0n).copies, copies);
+  deepEqual(new MemberTable(new SimClock(), () => {}).add(node, alive, 0n).copies, copies);
 });
 
 Deno.test("a member that refutes a leave does not count as having been gone", () => {
   const clock = new SimClock();
-  const table = new MemberTable(clock);
+  const table = new MemberTable(clock, () => {});
   const member = table.add(makeNode("a"), alive, 0n);
   clock.runFor(100);
   table.setStatus(member, leaving);

@@ -23,13 +23,13 @@ function fixture(reconnectTimeoutByTag: readonly TagTimeout[] = []) {
       reconnectTimeoutByTag,
       tombstoneTimeoutMs: 12 * HOUR,
     },
+    onGone: (member) => reaper.onGone(member),
     onEvent: (event) => {
       if (event.type === "member-reap") reaped.push(`${event.members[0]!.name} at ${clock.nowMs()}`);
     },
   });
   const { table } = engine;
   const reaper = new Reaper(engine);
-  table.onGone = (member) => reaper.onGone(member);
   const add = (name: string, tags: Record<string, string> = {}) =>
     table.add(makeNode(name, "127.0.0.1", 7946, encodeTags(new Map(Object.entries(tags)), 5)), alive, 0n);
   return { clock, logger, table, reaped, reaper, add };
