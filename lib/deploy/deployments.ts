@@ -1,5 +1,5 @@
 /**
- * Creates an agent's deployment components and wires them together. See "Deployment flow" in architecture.md.
+ * Creates an agent's deployment components and wires them together. See README.md in this folder.
  *
  * Each subfolder is a layer, and may only import from the layers listed before it. For an introduction to a layer, read
  * the file shown here:

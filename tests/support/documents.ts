@@ -11,6 +11,7 @@ export const MANUAL_FILES: readonly string[] = ["docs", "docs/reference"].flatMa
 /** All documents for users and developers. */
 export const DOCUMENTS: readonly string[] = [
   ...["README.md", "CONTRIBUTING.md", "SECURITY.md", "lib/README.md", "tests/README.md"],
+  "lib/deploy/README.md",
   "tests/interop/SURFACE.md",
   ...MANUAL_FILES.filter((path) => path.endsWith(".md")),
 ];

@@ -53,6 +53,26 @@ Deno.test("documents: every named file and task exists", async () => {
   deepEqual(missing, []);
 });
 
+Deno.test("documents: each method in the architecture's paths is defined in a file of the same step", async () => {
+  const [paths] = /^## The path of a failure[^]*?^## Member statuses/m.exec(
+    texts.get("docs/reference/architecture.md")!,
+  )!;
+  const missing: string[] = [];
+  let count = 0;
+  for (const step of paths.split(/^(?:\d+\.|-|\*\*)/m)) {
+    const files = Array.from(step.matchAll(/`(lib\/[\w/]+\.ts)`/g), ([, file]) => readDocument(file!));
+    const source = (await Promise.all(files)).join("\n");
+    for (const [, name] of step.matchAll(/`(#?\w+)\(\)`/g)) {
+      count++;
+      if (!new RegExp(`^(?:  |(?:export )?(?:async )?function )(?:async )?${name}\\(`, "m").test(source)) {
+        missing.push(name!);
+      }
+    }
+  }
+  deepEqual(missing, []);
+  ok(count > 50, `only ${count} methods found`);
+});
+
 Deno.test("documents: the maps of lib and tests have one row for each folder", () => {
   for (const top of ["lib", "tests"]) {
     const folders = [...Deno.readDirSync(`${ROOT}/${top}`)].filter(({ isDirectory }) => isDirectory);
