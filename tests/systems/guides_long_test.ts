@@ -49,9 +49,9 @@ async function expectVersion({ lb, webs }, version: string, page: string): Promi
 async function install({ hosts, lb, webs }) {
   for (const host of hosts) await runBlock(host, "install", "apt-get install ./serf_");
   match(await lb.run("dpkg -s serf"), /^Recommends: openssh-client$/m);
-  const [first, others, restart] = (await block("service", "serf init")).text.split("\n");
-  const [secret] = /^serf\d:.*/m.exec(await lb.run(`${first}\n${restart}`));
-  for (const host of webs) await host.run(`echo ${secret} | ${others}\n${restart}`);
+  const [first, others] = (await block("service", "serf init")).text.split("\n");
+  const [secret] = /^serf\d:.*/m.exec(await lb.run(first));
+  for (const host of webs) match(await host.run(`echo ${secret} | ${others}`), /accepts the key/);
   await lb.untilSucceeds("serf status | grep '3 members: 3 alive'");
 }
 
