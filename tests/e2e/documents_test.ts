@@ -5,20 +5,16 @@
  * print the expected output, because gossip takes time. An agent is started with the configuration in each JSON block.
  * Blocks that cannot run here have a comment with the reason.
  */
-import { eventually } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
-import { type CodeBlock, codeBlocks, DOCUMENTS, prints, readDocument } from "../support/documents.ts";
+import { faultOf } from "../support/document_runner.ts";
+import { type CodeBlock, codeBlocks, DOCUMENTS, readDocument } from "../support/documents.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 import { ok } from "../support/assert.ts";
 
 /** The number of chapters that run at the same time. */
 const PARALLEL = 4;
-const LIMIT_MS = 120_000;
-/** Commands that run in the foreground until the end of the chapter, and what they print when they are ready. */
-const RUNNING: readonly (readonly [command: RegExp, ready: string])[] = [
-  [/^serf agent (?!.*&$)/m, "Log data will now stream in"],
-  [/^serf ui/m, "Dashboard: "],
-];
+/** first_hour_test.ts already runs this page in a new sandbox. */
+const QUICKSTART = "docs/quickstart.md";
 
 Deno.test({
   name: "e2e: documents: every command and configuration works as described",
@@ -49,7 +45,7 @@ Deno.test({
 async function runDocuments(ours: string): Promise<void> {
   const chapters: Chapter[] = [];
   const left: string[] = [];
-  for (const document of DOCUMENTS) {
+  for (const document of DOCUMENTS.filter((path) => path !== QUICKSTART)) {
     // tests/packages/library_test.ts runs the programs in JavaScript.
     const blocks = codeBlocks(await readDocument(document))
       .filter(({ language }) => !["text", "js", "ts"].includes(language));
@@ -85,41 +81,4 @@ async function runChapter({ document, blocks }: Chapter, ours: string): Promise<
     const fault = await faultOf(block, sandbox);
     if (fault !== undefined) throw new Error(`${document}:${block.line}: ${fault}`);
   }
-}
-
-/** Runs a block. @returns undefined after success, or the reason of the failure. */
-async function faultOf(block: CodeBlock, sandbox: Sandbox): Promise<string | undefined> {
-  const { language, text, first, output } = block;
-  if (language === "json") {
-    return await faultOf({ ...block, language: "sh", text: configured(text) }, sandbox);
-  }
-  if (language !== "sh") return `no test knows how to run ${language}`;
-  if (first !== undefined) {
-    const child = sandbox.run(first);
-    if (await child.ended(LIMIT_MS) !== 0) return `${first} failed:\n${child.stdout}`;
-  }
-  const running = RUNNING.find(([command]) => command.test(text));
-  if (running !== undefined) {
-    const child = sandbox.run(withPidFile(text));
-    if (!await child.until(running[1], LIMIT_MS)) return `it ended:\n${child.stdout}`;
-    return output === undefined || prints(child.stdout, output) ? undefined : `it printed:\n${child.stdout}`;
-  }
-  let fault: string | undefined;
-  return await eventually("the block prints its output", LIMIT_MS, async () => {
-    const child = sandbox.run(text);
-    const code = await child.ended(LIMIT_MS);
-    fault = `exit code ${code}, and it printed:\n${child.stdout}`;
-    return code === 0 && prints(child.stdout, output ?? "");
-  }, 200).then(() => undefined, (error) => `${error.message}\n${fault ?? ""}`);
-}
-
-/** Makes the agent of `serf agent -node=NAME` leave its process id in `NAME.pid`, so that a block can signal it. */
-function withPidFile(commands: string): string {
-  return commands.replace(/^serf agent -node=(\w+)/m, (start, name) => `echo $$ >${name}.pid; exec ${start}`);
-}
-
-/** The shell commands that start an agent with this configuration. */
-function configured(json: string): string {
-  return `cat > configuration.json <<'END'\n${json}END
-serf agent -config-file=configuration.json -bind=127.0.0.1:0 -rpc-addr=127.0.0.1:0`;
 }
