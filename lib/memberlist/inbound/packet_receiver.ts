@@ -229,7 +229,7 @@ export class PacketReceiver {
 
   #onCompound(from: Address, bytes: Uint8Array, start: number, end: number, depth: number): void {
     // Handle `dead` messages last, as HashiCorp's agents do. A departing node sends both a `dead` message and Serf's
-    // `leave` message, possibly in one packet. If the `dead` message were handled first, Serf would report a failure.
+    // `leave` message, possibly in one packet. Serf should learn that a member is leaving before it is gone.
     const deaths: number[] = [];
     const missing = decodeCompound(bytes, start, end, (partStart, partEnd) => {
       if (bytes[partStart] === MessageType.dead) deaths.push(partStart, partEnd);

@@ -21,7 +21,7 @@ export class Leaver {
   readonly #intents: Intents;
   readonly #events: Pick<EventSender, "handOver">;
   readonly #conflicts: Pick<NameConflicts, "findRival">;
-  readonly #timer = new Timer(() => this.#events.handOver(this.#done));
+  readonly #timer = new Timer(() => this.#handOver());
   #done = () => {};
 
   constructor(
@@ -46,14 +46,14 @@ export class Leaver {
           localName,
           false,
           broadcastTimeoutMs,
-          (sent) => this.#onIntent(sent),
+          (sent) => this.#onLeaveSent(sent),
         );
       }
       logger.log(
         LogLevel.warn,
         `serf: Not announcing the leave, because the node at ${rival} has the same name`,
       );
-      this.#events.handOver(done);
+      this.#handOver();
     });
   }
 
@@ -62,17 +62,21 @@ export class Leaver {
     this.#engine.clock.disarm(this.#timer);
   }
 
-  #onIntent(sent: boolean): void {
+  #onLeaveSent(sent: boolean): void {
     const { logger, memberlist, options } = this.#engine;
     if (!sent) logger.log(LogLevel.warn, "serf: timeout while waiting for graceful leave");
-    memberlist.leave(options.broadcastTimeoutMs, (error) => this.#onMemberlist(error));
+    memberlist.leave(options.broadcastTimeoutMs, (error) => this.#onDeadSent(error));
   }
 
-  #onMemberlist(error: Error | undefined): void {
+  #onDeadSent(error: Error | undefined): void {
     const { clock, logger, options } = this.#engine;
     if (error !== undefined) {
       logger.log(LogLevel.warn, `serf: timeout waiting for leave broadcast: ${error.message}`);
     }
     clock.arm(this.#timer, options.leavePropagateDelayMs);
+  }
+
+  #handOver(): void {
+    this.#events.handOver(this.#done);
   }
 }

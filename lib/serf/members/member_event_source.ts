@@ -13,7 +13,7 @@ export class MemberEventSource {
   readonly #onEvent: (event: MemberEvent) => void;
   readonly #metrics: MetricsSink;
 
-  /** @param onEvent called synchronously. It must not modify Serf's state during the call. */
+  /** @param onEvent the listener in `Serf`'s constructor. It must not modify Serf's state during the call. */
   constructor(log: MemberLog, onEvent: (event: MemberEvent) => void, metrics: MetricsSink = NO_METRICS) {
     this.#metrics = metrics;
     this.#log = log;

@@ -23,7 +23,7 @@ const { alive, leaving, left, failed } = MemberStatus;
 
 /**
  * A row of the transition table. The first element is the new `lastIntent`, or undefined for no change. The other
- * elements give the new status, indexed by the old {@linkcode MemberStatus}.
+ * elements give the new status, indexed by the old {@linkcode MemberStatus}, which starts at 1 for `alive`.
  */
 type Row = readonly [Intent | undefined, MemberStatus, MemberStatus, MemberStatus, MemberStatus];
 
