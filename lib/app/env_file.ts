@@ -3,9 +3,8 @@
  * dotenv silently skips malformed lines and truncates values at `#`.
  */
 import { parse } from "npm:dotenv@18.0.10";
+import { ENV_FILE } from "../base/app_file_names.ts";
 import { decodeSavedText, lineAt, lineError } from "./saved_text.ts";
-
-export const ENV_FILE = ".env";
 
 const SPACE_OR_COMMENT = /\s+|#[^\n]*/y;
 const NAME = /(?:export[ \t]+)?([A-Za-z_]\w*)[ \t]*=[ \t]*/y;

@@ -4,9 +4,8 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { described, FLAG, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
-import { SIGNATURE_FILE } from "../base/signature_name.ts";
+import { ENV_FILE, SIGNATURE_FILE } from "../base/app_file_names.ts";
 import { AppError } from "./app.ts";
-import { ENV_FILE } from "./env_file.ts";
 import { checkTextSize } from "./saved_text.ts";
 
 /** The request for the `prepare` and `switch` steps. */

@@ -1,7 +1,8 @@
 /** Serializes and parses the environment variables that are stored with each application version. */
 import { attempt } from "../base/attempt.ts";
 import { AppError } from "./app.ts";
-import { entriesOf, ENV_FILE, parseEnvFile } from "./env_file.ts";
+import { ENV_FILE } from "../base/app_file_names.ts";
+import { entriesOf, parseEnvFile } from "./env_file.ts";
 import { checkTextSize, decodeSavedText } from "./saved_text.ts";
 import { quote } from "./shell.ts";
 

@@ -81,10 +81,19 @@ async function mistakes(host: BootedDebian): Promise<void> {
 
 async function ignoredInput(host: BootedDebian): Promise<void> {
   const notesOf = (command: string) => host.run(`cd /root; ${command} 2>&1 >/dev/null`);
-  await host.run("cd /root; echo PASSWORD=s3cret-old >prod.env; touch empty");
+  await host.run(
+    "cd /root; echo PASSWORD=s3cret-old >prod.env; touch empty; echo shop >apps; echo serf app env shop >job.sh",
+  );
   equal(await host.run(`${ENV} </root/prod.env 2>/dev/null`), await host.run(ENV));
   for (
-    const command of [`${ENV} <empty`, `${ENV} </dev/null`, `echo | ${ENV}`, `${ENV} -dry-run A=- <prod.env`]
+    const command of [
+      `${ENV} <empty`,
+      `${ENV} </dev/null`,
+      `echo | ${ENV}`,
+      `${ENV} -dry-run A=- <prod.env`,
+      "while read a; do serf app env $a; done <apps",
+      "bash <job.sh",
+    ]
   ) {
     ok(!(await notesOf(command)).includes("ignored"), command);
   }

@@ -1,6 +1,7 @@
 /** Shows the working form of `serf app env` after a mistake. No hint quotes an argument, which may be a secret. */
 import { attempt } from "../../base/attempt.ts";
 import type { Ui } from "../../platform/platform.ts";
+import { positionOfInput } from "./input_position.ts";
 
 /** The words that other tools use as subcommands for environment variables. */
 const VERB = /^(?:set|add|unset|rm|remove|delete|get|list|ls|show)$/;
@@ -26,10 +27,13 @@ export function hintOnArgument(app: string, arg: string, index: number, hasUnset
     : `${assign}. To print the variables, run: serf app env ${app}`;
 }
 
-/** Prints a note for `serf app env shop < prod.env`. Pipes get none, because ssh and CI jobs always supply one. */
+/**
+ * Prints a note for `serf app env shop < prod.env`. Pipes get none, because ssh and CI jobs always supply one. Neither
+ * does a file that the shell has begun to read, as in a `while read` loop.
+ */
 export function noteIgnoredInput(ui: Ui, app: string): void {
   const input = attempt(() => Deno.statSync("/proc/self/fd/0"));
-  if (!input?.isFile || input.size === 0) return;
+  if (!input?.isFile || input.size === 0 || attempt(positionOfInput) !== 0) return;
   ui.err(`Note: the file on standard input is ignored. ${sendFileAdvice(app)}\n`);
 }
 

@@ -1,8 +1,7 @@
 /** Changes an application's environment variables, by rolling out its running version with an edited `.env`. */
-import { ENV_FILE } from "../../app/env_file.ts";
 import { editEnvFile, type VariableChanges } from "../../app/variables.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
-import { SIGNATURE_FILE } from "../../base/signature_name.ts";
+import { ENV_FILE, SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
 import type { Outcome } from "../../deploy/model/outcome.ts";
@@ -101,9 +100,13 @@ async function sharedRun(client: RpcClient, name: string): Promise<RunGroup> {
   const app = await askForIdleApp(client, name);
   const groups = groupsOf(app, app.hosts.filter(({ run }) => run).map(({ member }) => member));
   if (groups.length === 1) return groups[0]!.run!;
+  const differInFiles = groups.every(({ run }) => run!.version === groups[0]!.run!.version);
+  const afterInterrupt = differInFiles
+    ? `. If the last rollout was an interrupted 'serf app env', run \`serf rollback ${name}\`, and then repeat the change`
+    : "";
   throw new CommandFailure(
     printable`The hosts have different versions: ${versionsText(groups)}. ` +
-      `Finish or roll back the last rollout, or send each group its own file with ${BY_HAND} and -node`,
+      `Finish or roll back the last rollout, or send each group its own file with ${BY_HAND} and -node${afterInterrupt}`,
   );
 }
 

@@ -7,6 +7,7 @@
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
+import { positionOfInput } from "./input_position.ts";
 
 export interface Started {
   readonly child: Deno.ChildProcess;
@@ -103,8 +104,4 @@ function feedFile(child: Deno.ChildProcess): () => Promise<string | undefined> {
     await new Deno.Command("dd", { args, stdin: "inherit" }).output();
     return fault;
   };
-}
-
-function positionOfInput(): number {
-  return Number(/^pos:\s*(\d+)$/m.exec(Deno.readTextFileSync("/proc/self/fdinfo/0"))![1]);
 }

@@ -1,7 +1,7 @@
 /** Builds the messages that describe a rollback, and the advice shown when a rollout or rollback fails. */
 import { printableLine } from "../../base/printable.ts";
 import { shellWord } from "../../base/shell_command.ts";
-import { SIGNATURE_FILE } from "../../base/signature_name.ts";
+import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import { Capability, capabilityOf } from "../../deploy/model/capability.ts";
 import { causeOf } from "../../deploy/model/failure.ts";

@@ -1,5 +1,5 @@
 /** Explains why `-keep-files` was refused, and how to continue. See kept_files_rule.ts for the rule itself. */
-import { attempt } from "../../base/attempt.ts";
+import { ENV_FILE } from "../../base/app_file_names.ts";
 import { listNames } from "../../base/human_text.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
@@ -9,7 +9,7 @@ import type { KnownRelease } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { checkDestinations, checkRoutes } from "../rollback/guard.ts";
-import { concerning, type DeploymentHistory, quoted, releasesOf } from "../rollback/history.ts";
+import { concerning, type DeploymentHistory, quoted, Refusal, releasesOf } from "../rollback/history.ts";
 import { failureText, reasonsToAvoid, rollbacksOf } from "../rollback/outcomes.ts";
 import { routesOf } from "../rollback/routes.ts";
 import { markLastRelease } from "../rollback/scope.ts";
@@ -62,11 +62,14 @@ function unfinishedReleaseAdvice(
   // Repeating a canary would leave the hosts as different as they are now.
   const canFinish = rollbacksOf(history, release).length === 0 &&
     (!release.isSelection || members.every((member) => release.targets?.includes(member)));
-  const canUndo = failures.some(({ wasStopped }) => !wasStopped) && acceptsRollback(history);
+  // `serf app env` cannot be repeated while the hosts differ. Its releases look like those of `-keep-files -file=.env`.
+  const mayBeAppEnv = canFinish && !!release.keptFrom && release.namedFiles?.join() === ENV_FILE;
+  const canUndo = (mayBeAppEnv || failures.some(({ wasStopped }) => !wasStopped)) && acceptsRollback(history);
+  const proviso = mayBeAppEnv && canUndo ? ", but roll back first if that was 'serf app env'" : "";
   const rollback = rollbackCommand(settings.name, selectionFlags(settings));
   return [
     `${quoted(version)} ${failureText(failures)}`,
-    ...canFinish ? ["To finish that change, repeat the command that started it"] : [],
+    ...canFinish ? [`To finish that change, repeat the command that started it${proviso}`] : [],
     ...canUndo ? [`To restore the old files, including secrets, run \`${rollback}\``] : [],
   ];
 }
@@ -78,13 +81,16 @@ function isCause(release: KnownRelease, { base, files, sets }: Conflict): boolea
 }
 
 function acceptsRollback(history: DeploymentHistory): boolean {
-  return attempt(() => {
+  try {
     const mark = markLastRelease(history);
     const routes = routesOf(history, mark);
     checkRoutes(history, mark, routes, false);
     checkDestinations(history, mark, routes, [], false);
     return true;
-  }) ?? false;
+  } catch (error) {
+    if (error instanceof Refusal) return false;
+    throw error;
+  }
 }
 
 /** Pruning helps only if every affected host is down. */

@@ -1,6 +1,6 @@
 /** Warns about effects of a rollback that the user may not expect. Unlike guard.ts, this file never stops one. */
 import { ageText, listNames } from "../../base/human_text.ts";
-import { SIGNATURE_FILE } from "../../base/signature_name.ts";
+import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import type { PastRun, RollbackMark } from "../model/release.ts";
 import { distinct, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, lastRunOf, quoted, releaseOf, releasesOf } from "./history.ts";

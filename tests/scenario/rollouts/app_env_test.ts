@@ -27,6 +27,7 @@ async function start(...flags: string[]) {
         .run;
     const program = new Program(host, args, (line) => result.output += `${line}\n`);
     host.oldExecutable = undefined;
+    result.interrupt = () => program.signal("SIGINT");
     void program.ended.then((code) => result.exitCode = code ?? program.crash);
     return result;
   };
@@ -124,6 +125,36 @@ for (const remedy of ["rollout", "rollback deploy", "force-leave -prune w2"]) {
     await change(0, { B: "2" });
   });
 }
+
+for (const retain of [["-retain"], []]) {
+  for (const refused of ["app env", "-keep-files"]) {
+    Deno.test(`after Ctrl-C in app env, a refused ${refused} suggests a way to finish the change (${retain[0] ?? "not retained"})`, async () => {
+      const { world, fleet, hosts, begin, change } = await start("-file=.env", ...retain);
+      const first = begin(hosts[0], { B: "2" });
+      await world.reach(() => world.runs.length === 3);
+      first.interrupt();
+      await world.reach(() => first.exitCode !== undefined);
+      await world.pass(10_000);
+
+      const next = `rollout -keep-files ${fleet.file("v2")} deploy v2`;
+      const refusal = refused === "app env"
+        ? await change(1, { B: "2" })
+        : (await world.run(fleet.lb, next)).output;
+      match(refusal, /'serf app env'/);
+      const [, command] = /run `serf (.*?)`/.exec(refusal);
+      equal((await fleet.finish(world.type(fleet.lb, command))).exitCode, 0);
+      await change(0, { B: "2" });
+      equal((await fleet.finish(world.type(fleet.lb, next))).exitCode, 0);
+      deepEqual(hosts.map(envOf), Array(2).fill("A=.env\nB='2'\n"));
+    });
+  }
+}
+
+Deno.test("app env does not suggest rolling back a canary of another version", async () => {
+  const { fleet, change } = await start("-file=.env");
+  await fleet.rollOut("v2", "-keep-files", fleet.file("v2"), "-node=w2");
+  match(await change(1, { B: "2" }), /^The hosts have different versions: .* and -node\n$/);
+});
 
 Deno.test("app env refuses an altered copy of .env, different versions, and signed versions", async () => {
   const { world, fleet, hosts, change } = await start("-file=.env");
