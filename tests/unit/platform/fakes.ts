@@ -3,6 +3,7 @@ import type { Address } from "../../../lib/base/address.ts";
 import type { TransportError } from "../../../lib/base/errors.ts";
 import type { ExchangeSink, ExchangeStream, FrameReader, TransportSink } from "../../../lib/base/ports.ts";
 import { DenoTransport } from "../../../lib/platform/net/deno_transport.ts";
+import type { TcpConnection } from "../../../lib/platform/net/sockets.ts";
 import { FaultHook } from "../../../lib/platform/faults.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { eventually, nextTurn, PATIENCE_MS } from "../../lab/waiting.ts";
@@ -76,6 +77,40 @@ export class Outcome implements ExchangeSink {
     this.error = error;
     this.#settle();
   }
+}
+
+/** The size of the smallest write that needs one of the slots for large writes. */
+export const LARGE_WRITE_BYTES = 16 * 1024 + 1;
+
+/** A connection whose peer sends one byte and never reads. As in Deno 2.4, closing it does not cancel a write. */
+export class UnreadConnection implements TcpConnection {
+  readonly localAddr = { hostname: "127.0.0.1", port: 1 };
+  readonly remoteAddr = { hostname: "127.0.0.1", port: 2 };
+  isWriting = false;
+  readonly #write = Promise.withResolvers<number>();
+
+  read(buffer: Uint8Array): Promise<number> {
+    buffer.set(message(0));
+    return Promise.resolve(1);
+  }
+
+  write(): Promise<number> {
+    this.isWriting = true;
+    return this.#write.promise;
+  }
+
+  /** The peer disconnects, so the pending write fails. */
+  reset(): void {
+    this.#write.reject(new Deno.errors.ConnectionReset());
+  }
+
+  closeWrite(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  close(): void {}
+  setNoDelay(): void {}
+  setKeepAlive(): void {}
 }
 
 /** A started transport, its sink, and the errors that it reported. Its deadlines pass only when the test runs its clock. */

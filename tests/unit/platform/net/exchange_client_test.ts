@@ -6,7 +6,15 @@ import { connect } from "../../../../lib/platform/net/deno_tcp.ts";
 import { ExchangeClient } from "../../../../lib/platform/net/exchange_client.ts";
 import { FaultHook } from "../../../../lib/platform/faults.ts";
 import { STREAM_LIMITS, StreamBudget, type StreamLimits } from "../../../../lib/base/transport_limits.ts";
-import { closeAll, fullListener, message, Outcome, until } from "../fakes.ts";
+import {
+  closeAll,
+  fullListener,
+  LARGE_WRITE_BYTES,
+  message,
+  Outcome,
+  UnreadConnection,
+  until,
+} from "../fakes.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { nextTurn } from "../../../lab/waiting.ts";
 
@@ -145,14 +153,6 @@ Deno.test("ExchangeClient: peers that never read do not use up the limit of open
   try {
     for (let i = 0; i < 2; i++) await scene.timeOut(new Uint8Array(30_000_000));
     await until(() => scene.budget.open === 0, "the end of both");
-    await nextTurn();
-    // In Deno 2.4, closing does not end a write. Once a host holds two of the four slots, large requests are refused.
-    const stranded = scene.budget.largeWrites.total;
-    const large = scene.open(new Uint8Array(30_000_000), 100);
-    scene.clock.runFor(100);
-    await large.settled;
-    if (stranded === 2) equal(large.error!.message, `dial tcp ${scene.peer}: too many open exchanges`);
-    else equal(large.error!.kind, "timeout");
     const small = scene.open(message(1), 100, new Outcome(false));
     await small.settled;
     equal(small.error, undefined);
@@ -160,6 +160,53 @@ Deno.test("ExchangeClient: peers that never read do not use up the limit of open
     await scene.close();
   }
   await until(() => scene.budget.largeWrites.total === 0, "the end of the stranded streams");
+});
+
+Deno.test("ExchangeClient refuses large requests to a host that holds half of the slots for large writes", async () => {
+  const scene = new Scene(never, { ...STREAM_LIMITS, largeWritesMax: 4 });
+  const { budget } = scene;
+  const takeSlot = () => budget.largeWrites.begin(HOST, LARGE_WRITE_BYTES)!;
+  const errorOfSending = async (bytes: number) => {
+    const outcome = scene.open(new Uint8Array(bytes), 100, new Outcome(false));
+    await outcome.settled;
+    return outcome.error;
+  };
+  try {
+    takeSlot();
+    equal(await errorOfSending(LARGE_WRITE_BYTES), undefined);
+    const releaseSlot = takeSlot();
+    const refusal = await errorOfSending(LARGE_WRITE_BYTES);
+    equal(refusal?.message, `dial tcp ${scene.peer}: too many open exchanges`);
+    equal(refusal?.kind, "local");
+    deepEqual([budget.open, budget.largeWrites.total], [0, 2]);
+    equal(await errorOfSending(LARGE_WRITE_BYTES - 1), undefined);
+    releaseSlot();
+    equal(await errorOfSending(LARGE_WRITE_BYTES), undefined);
+  } finally {
+    await scene.close();
+  }
+});
+
+Deno.test("ExchangeClient: a large write that outlasts its exchange keeps its slot until it ends", async () => {
+  const conn = new UnreadConnection();
+  const clock = new SimClock();
+  const budget = new StreamBudget();
+  const client = new ExchangeClient({
+    connect: () => Promise.resolve(conn),
+    clock,
+    budget,
+    faults: new FaultHook(),
+  });
+  const outcome = new Outcome();
+  client.open(Address.fromHost(HOST, conn.remoteAddr.port), new Uint8Array(LARGE_WRITE_BYTES), 100, outcome);
+  await until(() => conn.isWriting, "the write");
+  clock.runFor(100);
+  await nextTurn();
+  equal(outcome.error?.kind, "timeout");
+  deepEqual([budget.open, budget.largeWrites.total], [0, 1]);
+  conn.reset();
+  await nextTurn();
+  equal(budget.largeWrites.total, 0);
 });
 
 Deno.test("ExchangeClient: an exchange with a slow reply fails at the deadline of the whole exchange", async () => {

@@ -1,9 +1,9 @@
-import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
+import { deepEqual, equal, match } from "../../../support/assert.ts";
 import { tcpListener } from "../../../../lib/platform/net/deno_tcp.ts";
 import { ExchangeServer } from "../../../../lib/platform/net/exchange_server.ts";
 import type { TransportCounters } from "../../../../lib/base/transport_counters.ts";
 import { StreamBudget, type StreamLimits } from "../../../../lib/base/transport_limits.ts";
-import { closeAll, message, readToEnd, until, World } from "../fakes.ts";
+import { closeAll, LARGE_WRITE_BYTES, message, readToEnd, UnreadConnection, until, World } from "../fakes.ts";
 import { nextTurn } from "../../../lab/waiting.ts";
 
 const LIMITS: StreamLimits = { openMax: 4, smallBytes: 16_384, largeBytesMax: 65_536, largeWritesMax: 8 };
@@ -202,20 +202,62 @@ Deno.test("ExchangeServer: peers that never read their replies do not exclude ot
     // In Deno 2.4, closing does not end a write. The streams are then stranded, and no longer count as open.
     await until(() => budget.open === 0, "the deadline");
     await nextTurn();
-    ok(budget.largeWrites.total === 0 || budget.largeWrites.total === 4, `${budget.largeWrites.total}`);
     equal(budget.largeBuffers.total, 0);
-    const refused = counters.streamsRefused;
-    const stranded = budget.largeWrites.total;
     equal((await readToEnd(await dial(message(3)))).count, 3000);
-    // A host with stranded streams only gets small replies.
-    const large = await readToEnd(await dial(message(20)));
-    equal(large.count, stranded === 0 ? 20_000 : 0);
-    equal(counters.streamsRefused - refused, stranded === 0 ? 0 : 1);
+    equal(counters.streamsRefused, 0);
     closeAll(...conns);
     await until(() => budget.largeWrites.total === 0 && budget.open === 0, "the end");
   } finally {
     closeAll(...conns);
     await limited.close();
+  }
+});
+
+Deno.test("ExchangeServer refuses large replies to a host that holds half of the slots for large writes", async () => {
+  const limited = new LimitedServer(2000, { ...LIMITS, largeWritesMax: 4 });
+  const { world, budget, counters } = limited;
+  const takeSlot = () => budget.largeWrites.begin("127.0.0.1", LARGE_WRITE_BYTES)!;
+  const bytesReceivedOf = async (replyBytes: number) => {
+    world.sink.answer = () => new Uint8Array(replyBytes);
+    using conn = await limited.dial();
+    await conn.write(message(0));
+    return (await readToEnd(conn)).count;
+  };
+  try {
+    takeSlot();
+    equal(await bytesReceivedOf(LARGE_WRITE_BYTES), LARGE_WRITE_BYTES);
+    const releaseSlot = takeSlot();
+    equal(await bytesReceivedOf(LARGE_WRITE_BYTES), 0);
+    deepEqual([counters.streamsRefused, budget.largeWrites.total], [1, 2]);
+    equal(await bytesReceivedOf(LARGE_WRITE_BYTES - 1), LARGE_WRITE_BYTES - 1);
+    releaseSlot();
+    equal(await bytesReceivedOf(LARGE_WRITE_BYTES), LARGE_WRITE_BYTES);
+    equal(counters.streamsRefused, 1);
+  } finally {
+    await limited.close();
+  }
+});
+
+Deno.test("ExchangeServer: a large write that outlasts its stream keeps its slot until it ends", async () => {
+  const world = new World("127.0.0.1");
+  const { clock, faults, sink } = world;
+  const conn = new UnreadConnection();
+  const queue = [conn];
+  const listener = { accept: () => Promise.resolve(queue.pop() ?? null), close() {} };
+  const budget = new StreamBudget();
+  const counters = { ...world.transport.counters };
+  sink.answer = () => new Uint8Array(LARGE_WRITE_BYTES);
+  new ExchangeServer(listener, { clock, timeoutMs: 1000, budget, counters, faults }).start(sink);
+  try {
+    await until(() => conn.isWriting, "the reply");
+    clock.runFor(1000);
+    await nextTurn();
+    deepEqual([budget.open, budget.largeBuffers.total, budget.largeWrites.total], [0, 0, 1]);
+    conn.reset();
+    await nextTurn();
+    equal(budget.largeWrites.total, 0);
+  } finally {
+    await world.close();
   }
 });
 
