@@ -68,6 +68,28 @@ testRoot("without host.conf, a static agent uses every line of /etc/hosts", asyn
   });
 });
 
+testRoot("without host.conf, a static agent prefers the first line of /etc/hosts", async (root) => {
+  await root.addSerf();
+  // glibc would put ::1 first, and an address that it has no route to last.
+  const lines = ["127.0.0.1 localhost", "::1 localhost", "203.0.113.5 box", "127.17.6.1 box"];
+  await root.write("/etc/hosts", lines.map((line) => `${line}\n`).join(""));
+  await withAgents(async (start) => {
+    const agent = await start({
+      binary: root.serf,
+      name: "bare",
+      host: "127.17.6.1",
+      args: ["-advertise=box"],
+    });
+    match(await commandAt(STATIC!, agent, "members"), /^bare +203\.0\.113\.5:/);
+  });
+  using listener = Deno.listen({ hostname: "::", port: 0 });
+  const command = runCommand(root.serf, ["members", `-rpc-addr=localhost:${listener.addr.port}`]);
+  const connection = await listener.accept();
+  connection.close();
+  await command;
+  match(connection.remoteAddr.hostname, /127\.0\.0\.1$/);
+});
+
 Deno.test(
   needing([STATIC_BUILD, program("strip")], "strip leaves the static executable intact"),
   () =>

@@ -14,8 +14,8 @@ export const LOOKUP_NAMES: readonly string[] = [
   "getrandom",
 ];
 
-/** start.c replaces each of these functions with `static_NAME`. */
-const REPLACED = ["__libc_start_main", "dlopen", "dlsym", "dlerror", "dlclose"];
+/** start.c and hosts.c replace each of these functions with `static_NAME`. */
+const REPLACED = ["__libc_start_main", "dlopen", "dlsym", "dlerror", "dlclose", "getaddrinfo"];
 
 /**
  * A weak import is optional: the runtime takes another code path if it is null. glibc 2.36 provides these, so they must

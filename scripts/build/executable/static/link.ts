@@ -37,7 +37,8 @@ export async function linkStatically(runtime: Uint8Array, toolchain: Toolchain):
   const directory = await Deno.makeTempDir();
   try {
     await writeInputs(runtime, toolchain, directory);
-    const inputs = [`${import.meta.dirname}/start.c`, "runtime.s", "-Wl,-T,runtime.ld", "-lm"];
+    const sources = ["start.c", "hosts.c"].map((name) => `${import.meta.dirname}/${name}`);
+    const inputs = [...sources, "runtime.s", "-Wl,-T,runtime.ld", "-lm"];
     await toolchain.run("gcc", [...GCC_OPTIONS, ...inputs, "-o", "linked"], directory);
     const linked = await Deno.readFile(`${directory}/linked`);
     if (toolchain.target === ARM64_LINUX) endAtLargePage(linked);

@@ -21,9 +21,10 @@ extern Finalizer runtime_fini, *const runtime_fini_array[], *const runtime_fini_
 extern char runtime_relro[], runtime_relro_end[];
 extern const struct function lookup_table[];
 
+/* hosts.c defines this function. */
+extern void use_all_lines_of_hosts(void);
+
 extern char **environ;
-/* Reads host.conf, once per process. glibc has no header for this internal function. */
-extern void _res_hconf_init(void);
 
 static int argument_count;
 static char **arguments;
@@ -35,19 +36,6 @@ static void use_built_in_name_services(void) {
   __nss_configure_lookup("passwd", "files");
   __nss_configure_lookup("group", "files");
   __nss_configure_lookup("services", "files");
-}
-
-/*
- * Unless host.conf says "multi on", as it does in most distributions, glibc uses only the first line of /etc/hosts that
- * has a name. Go and musl use all lines, so images that were made for them lack that file.
- */
-static void use_all_lines_of_hosts(void) {
-  if (getenv("RESOLV_HOST_CONF") || access("/etc/host.conf", F_OK) == 0) return;
-  /* setenv adds the variable to a copy of the environment, so child processes never see it. */
-  char **original = environ;
-  setenv("RESOLV_MULTI", "on", 0);
-  _res_hconf_init();
-  environ = original;
 }
 
 /* Makes the runtime's relocated constants, such as its function tables, read-only. */
