@@ -2,18 +2,23 @@
  * Decides how long `serf join` keeps trying. See interfaces.md 1.10.
  *
  * supervisord restarts a program that fails within its first second, and setups for HashiCorp's Serf rely on that to
- * repeat `serf join`. Waiting for the agent uses up that second, so a command that has waited must do its own retries.
+ * repeat `serf join`. A long wait for the agent uses up that second, so the command must then do its own retries.
  */
 import { errorText } from "../base/error_text.ts";
 import type { ClientPlatform } from "../platform/platform.ts";
 import type { RpcClient } from "../rpc/rpc_client.ts";
 import { sleep } from "../support/timing.ts";
 import type { CommandContext } from "./command.ts";
-import { connectBefore, connectToAgent, connectToStartingAgent, isAbsence } from "./rpc_options.ts";
+import { connectBefore, connectToStartingAgent } from "./rpc_options.ts";
 
 /** By default, supervisord gives up after about 6 s. */
 const SUPERVISED_MS_MAX = 10_000;
 const RETRY_MS = 1_000;
+/**
+ * After a shorter wait, the command leaves the retries to supervisord, which may be set to keep trying for much longer.
+ * The rest of the first second is a margin for the command's startup.
+ */
+const LONG_WAIT_MS = 500;
 
 /** Matches errors about the addresses. Others, such as a refused token, would only repeat. */
 const ADDRESS_FAILURE = /Failed to (?:join|resolve) /i;
@@ -32,22 +37,18 @@ export function patienceOf(platform: ClientPlatform): Patience {
       attempt: (join) => join(),
     };
   }
-  const endMs = clock.nowMs() + SUPERVISED_MS_MAX;
-  let hasWaited = false;
+  const startMs = clock.nowMs();
+  const endMs = startMs + SUPERVISED_MS_MAX;
   return {
-    connect: (context) =>
-      connectToAgent(context).catch((error) => {
-        if (!isAbsence(error)) throw error;
-        hasWaited = true;
-        return connectBefore(endMs, context);
-      }),
+    connect: (context) => connectBefore(endMs, context),
     async attempt(join) {
+      const mayRetry = clock.nowMs() - startMs >= LONG_WAIT_MS;
       for (;;) {
         try {
           return await join();
         } catch (error) {
           const leftMs = endMs - clock.nowMs();
-          if (!hasWaited || leftMs <= 0 || !ADDRESS_FAILURE.test(errorText(error))) throw error;
+          if (!mayRetry || leftMs <= 0 || !ADDRESS_FAILURE.test(errorText(error))) throw error;
           await sleep(clock, Math.min(RETRY_MS, leftMs));
         }
       }

@@ -123,6 +123,7 @@ Deno.test("under supervisord, join waits 10 s for the agent, and then makes up f
   deepEqual(await join(true, 1_500, Infinity), [1, 10_000, 10]);
   deepEqual(await join(true, 1_500, Infinity, "Permission denied"), [1, 1_500, 1]);
   deepEqual(await join(true, 0, Infinity), [1, 0, 1], "supervisord retries an early failure itself");
+  deepEqual(await join(true, 200, Infinity), [1, 200, 1], "a short wait leaves time for that");
   deepEqual(await join(false, 1_500, 0), [1, 1_000, 0]);
   deepEqual(await join(false, 500, Infinity), [1, 500, 1]);
 
