@@ -245,6 +245,11 @@ install_archive() {
 # A download that is still on the PATH may be in a private directory, such as /root. Units that run it could never start,
 # and would hide the units of a package that is installed later.
 check_service_access() {
+  # Without flags, a new version may only be meant as an upgrade for an agent that is started some other way.
+  case $init_flags in
+  '') [ "$present_version" = "$version" ] || return 0 ;;
+  *" -dir"[\ =]* | *" --dir"[\ =]*) return ;;
+  esac
   for unit in serf.service serf@.service; do
     if [ -e "/etc/systemd/system/$unit" ] || has_unit "$unit"; then return; fi
   done
@@ -420,6 +425,7 @@ for argument; do
   shift
   if [ "$argument" = --replace ]; then may_replace=yes; else set -- "$@" "$argument"; fi
 done
+init_flags=${1+" $*"}
 find_system
 [ "$(id -u)" = 0 ] || fail "The installation needs root. Use sudo"
 choose_input "$@"

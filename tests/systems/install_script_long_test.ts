@@ -249,14 +249,19 @@ async function refusesPrivateCopy(host: BootedDebian): Promise<void> {
   };
   await host.run("install -D /tmp/serf_*/serf /root/download/serf; chmod 700 /root");
   await expectRefusal(withDownload, "/root/download/serf");
+  await expectRefusal(`PATH=/root/download:$PATH; ${PIPED}`, "/root/download/serf");
   await host.run("userdel _serf; ln -s /root/download/serf /usr/local/bin");
   await expectRefusal(withDownload, "/root/download/serf");
   await expectRefusal(`${PIPED} -access=group`, "/usr/local/bin/serf");
 
+  // These runs don't need the service.
+  await host.run(`set -e; PATH=/root/download:$PATH; ${PIPED} -dir=/root/own; ${REMOVE}
+    install /shared/released /root/download/serf; ${PIPED}; serf version | grep -x ${RELEASE}; ${REMOVE}`);
+
   // These setups can reach the file.
   const dropIn = "/etc/systemd/system/serf.service.d";
   await host.run(
-    `set -e; rm /usr/local/bin/serf; mkdir ${dropIn}; printf '[Service]\\nUser=root\\n' >${dropIn}/a.conf`,
+    `set -e; mkdir ${dropIn}; printf '[Service]\\nUser=root\\n' >${dropIn}/a.conf`,
   );
   match(await host.run(withDownload), /The service serf runs/);
   await host.run(`rm -r ${dropIn}; ${REMOVE}; chgrp _serf /root; chmod 710 /root`);
