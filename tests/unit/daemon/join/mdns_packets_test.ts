@@ -132,15 +132,25 @@ Deno.test("mDNS: any received bytes are decoded without an error", () => {
     fc.constantFrom(...real),
     fc.array(fc.tuple(fc.nat(200), fc.nat(255)), { minLength: 1, maxLength: 6 }),
   ).map(([packet, edits]) => {
-    const bytes = packet.slice();
+    // The packets are Buffers, whose slice() makes no copy.
+    const bytes = Uint8Array.from(packet);
     for (const [at, value] of edits) bytes[at % bytes.length] = value;
     return bytes;
   });
+  const checked = { endpoints: 0, answers: 0 };
   fc.assert(
     fc.property(fc.oneof(edited, fc.uint8Array({ maxLength: 300 })), (bytes) => {
-      for (const endpoint of endpointsIn(bytes, SERVICE)) ok(endpoint.includes(":"));
-      for (const answer of answersTo(bytes, OWN)) ok(answer.length < 9_000);
+      const endpoints = endpointsIn(bytes, SERVICE);
+      const answers = answersTo(bytes, OWN);
+      for (const endpoint of endpoints) ok(endpoint.includes(":"));
+      for (const answer of answers) ok(answer.length < 9_000);
+      checked.endpoints += endpoints.length;
+      checked.answers += answers.length;
     }),
     { numRuns: 2_000 },
+  );
+  ok(
+    checked.endpoints > 0 && checked.answers > 0,
+    `some edited packets stay valid: ${JSON.stringify(checked)}`,
   );
 });

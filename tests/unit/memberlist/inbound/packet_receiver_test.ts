@@ -275,12 +275,14 @@ Deno.test("random packets cause no crash and no invalid node", () => {
   const mutated = fc.tuple(
     fc.constantFrom(...seeds),
     fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), { maxLength: 6 }),
-    fc.nat(),
+    // A truncated message is rejected, so it never adds a node.
+    fc.option(fc.nat(), { freq: 2 }),
   ).map(([seed, changes, cut]) => {
-    const packet = seed.slice(0, 1 + cut % seed.length);
+    const packet = seed.slice(0, cut === null ? seed.length : 1 + cut % seed.length);
     for (const [at, byte] of changes) packet[at % packet.length] = byte;
     return packet;
   });
+  let nodesAdded = 0;
   fc.assert(
     fc.property(
       fc.array(fc.oneof(mutated, fc.uint8Array({ maxLength: 300 })), { maxLength: 5 }),
@@ -292,11 +294,13 @@ Deno.test("random packets cause no crash and no invalid node", () => {
         for (const node of world.memberlist.nodes) {
           ok(node.name !== "" && (node.ip.length === 4 || node.ip.length === 16));
           ok(node.versions.pMin > 0 && node.versions.pMin <= node.versions.pMax);
+          if (node.name !== "me") nodesAdded++;
         }
       },
     ),
-    { numRuns: 300 },
+    { numRuns: 1_000 },
   );
+  ok(nodesAdded > 0, "some packets stay valid");
 });
 
 Deno.test("MessageType has the types of the protocol (A.1)", () => {
