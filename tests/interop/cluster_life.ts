@@ -10,7 +10,7 @@ import {
   runCommand,
   type RunningAgent,
 } from "../lab/agents.ts";
-import { ALIVE, type MixedCluster, SPREAD_MS } from "../support/mixed_cluster.ts";
+import { ALIVE, type MixedCluster, programOf, SPREAD_MS } from "../support/mixed_cluster.ts";
 
 /** Joins in both directions, by flag and by command. */
 async function form(cluster: MixedCluster): Promise<void> {
@@ -77,29 +77,55 @@ async function leaverIsLeft(cluster: MixedCluster, name: string, leave: () => Pr
   await cluster.agree(ALIVE, SPREAD_MS);
 }
 
-async function forceLeave(cluster: MixedCluster, member: string, binary: string, at: string): Promise<void> {
+/** Runs `force-leave` against the agent `at`, with the command of that agent's implementation. */
+async function forceLeave(cluster: MixedCluster, at: string, ...args: string[]): Promise<void> {
+  const result = await cluster.by(programOf(at), at, "force-leave", ...args);
+  deepEqual([result.code, result.stdout], [0, ""]);
+}
+
+/** @returns the status of `member` on each running agent that lists it. */
+async function statusesOf(cluster: MixedCluster, member: string): Promise<string[]> {
+  const lists = await Promise.all(
+    [...cluster.agents.values()].map(({ rpc }) => membersOf(cluster.theirs, rpc)),
+  );
+  return lists.flat().filter(({ name }) => name === member).map(({ status }) => status);
+}
+
+/**
+ * Forces out a member that has left and rejoined before, then prunes and restarts it. If gossip misses one of our
+ * agents, push/pulls do not repair this leave, and the user must repeat the command (protocol.md D.2).
+ */
+async function rejoinedIsForcedOut(cluster: MixedCluster, member: string, at: string): Promise<void> {
   await cluster.kill(member);
   await cluster.agree({ ...ALIVE, [member]: "failed" }, SPREAD_MS);
-  const force = async (...flags: string[]) => {
-    const args = ["force-leave", ...flags, `-rpc-addr=${cluster.agent(at).rpc}`, member];
-    const result = await runCommand(binary, args);
-    deepEqual([result.code, result.stdout], [0, ""]);
-  };
-  await force();
+  await forceLeave(cluster, at, member);
+  const theirs = [...cluster.agents.keys()].filter((name) => programOf(name) === "theirs");
+  await cluster.agree({ ...ALIVE, [member]: "left" }, SPREAD_MS, [at, ...theirs]);
+  await eventually(`no agent lists ${member} as failed`, SPREAD_MS, async () => {
+    if (!(await statusesOf(cluster, member)).includes("failed")) return true;
+    await forceLeave(cluster, at, member);
+    return false;
+  }, 1_000);
   await cluster.agree({ ...ALIVE, [member]: "left" }, SPREAD_MS);
   const rest: Record<string, string> = { ...ALIVE };
   delete rest[member];
   // Push/pulls do not repeat a prune. If gossip misses a member, the user must repeat the command.
   await eventually(`no agent lists ${member}`, SPREAD_MS, async () => {
-    await force("-prune");
-    const lists = await Promise.all(
-      [...cluster.agents.values()].map(({ rpc }) => membersOf(cluster.theirs, rpc)),
-    );
-    return lists.flat().every(({ name }) => name !== member);
+    await forceLeave(cluster, at, "-prune", member);
+    return (await statusesOf(cluster, member)).length === 0;
   }, 1_000);
   await cluster.agree(rest, SPREAD_MS);
   await cluster.run(member, `-join=${cluster.hostOf("h1")}`);
   await cluster.agree(ALIVE, SPREAD_MS);
+}
+
+/** For a member that has never left before, a single `force-leave` must reach every agent. */
+async function oneForceLeaveIsEnough(cluster: MixedCluster): Promise<void> {
+  await Promise.all([cluster.kill("o2"), cluster.kill("h2")]);
+  await cluster.agree({ ...ALIVE, o2: "failed", h2: "failed" }, SPREAD_MS);
+  await forceLeave(cluster, "h1", "o2");
+  await forceLeave(cluster, "o1", "h2");
+  await cluster.agree({ ...ALIVE, o2: "left", h2: "left" }, SPREAD_MS);
 }
 
 /** Runs the read-only commands of both programs with agents of both programs. */
@@ -171,8 +197,9 @@ export async function lifeOfACluster(cluster: MixedCluster, encrypted: boolean):
 
   await leaverIsLeft(cluster, "o3", () => rpcLeave(cluster.theirs, cluster.agent("o3")));
   await leaverIsLeft(cluster, "h3", () => rpcLeave(cluster.ours, cluster.agent("h3")));
-  await forceLeave(cluster, "o3", cluster.theirs, "h1");
-  await forceLeave(cluster, "h3", cluster.ours, "o1");
+  await rejoinedIsForcedOut(cluster, "o3", "h1");
+  await rejoinedIsForcedOut(cluster, "h3", "o1");
+  await oneForceLeaveIsEnough(cluster);
 }
 
 async function rpcLeave(binary: string, agent: RunningAgent): Promise<void> {

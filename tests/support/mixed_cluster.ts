@@ -125,10 +125,15 @@ export class MixedCluster {
   /**
    * Waits until every running agent lists each member with its `expected` status. Asks each agent with the `members`
    * commands of both implementations.
+   * @param names the agents to ask, if not all of them.
    */
-  async agree(expected: Readonly<Record<string, string>>, limitMs: number): Promise<void> {
+  async agree(
+    expected: Readonly<Record<string, string>>,
+    limitMs: number,
+    names: readonly string[] = [...this.agents.keys()],
+  ): Promise<void> {
     const wanted = JSON.stringify(Object.entries(expected).sort());
-    for (const agent of this.agents.values()) {
+    for (const agent of names.map((name) => this.agent(name))) {
       let seen: MemberRow[] = [];
       let isSame = false;
       await eventually(`${agent.name} sees ${wanted}`, limitMs, async () => {
