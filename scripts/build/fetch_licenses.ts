@@ -7,6 +7,25 @@ import { BuildError } from "./executable/run.ts";
 import { FETCHED_LICENSES, NOTICES } from "./release_archive.ts";
 
 const TIMEOUT_MS = 60_000;
+/** The delay before each retry. A `Retry-After` header can make a delay longer. */
+const RETRY_DELAYS_MS = [5_000, 10_000, 20_000, 40_000];
+/** If `Retry-After` asks for a longer delay than this, the download fails at once. */
+const RETRY_AFTER_MS_MAX = 5 * 60_000;
+
+/** Lets tests retry without waiting. */
+export interface Waiter {
+  /** The time in milliseconds since the epoch. */
+  nowMs(): number;
+  wait(ms: number, reason: string): Promise<void>;
+}
+
+const REAL_WAITER: Waiter = {
+  nowMs: Date.now,
+  wait(ms, reason) {
+    console.error(`${reason}. Retrying in ${Math.ceil(ms / 1000)} s`);
+    return new Promise((resolve) => setTimeout(resolve, ms));
+  },
+};
 
 /** An entry is a component's name, followed by indented lines. The last of them is the link. */
 export function linkedLicenses(notices: string): { name: string; url: string }[] {
@@ -17,10 +36,10 @@ export function linkedLicenses(notices: string): { name: string; url: string }[]
 }
 
 /** @throws {BuildError} unless every link leads to a license text. */
-export async function fetchLicenses(notices: string): Promise<string> {
+export async function fetchLicenses(notices: string, waiter = REAL_WAITER): Promise<string> {
   let texts = "";
   for (const { name, url } of linkedLicenses(notices)) {
-    const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const response = await fetchWithRetries(url, waiter);
     const text = await response.text();
     // If the file has become a symbolic link, GitHub returns only the link's target.
     if (!response.ok || !/copyright/i.test(text)) {
@@ -31,6 +50,38 @@ export async function fetchLicenses(notices: string): Promise<string> {
     texts += `\n${"=".repeat(78)}\n${name}\n${url}\n\n${text.trimEnd()}\n`;
   }
   return texts;
+}
+
+/**
+ * Retries while the server is rate limiting (status 429) or failing (5xx).
+ * @throws {BuildError} if the server does not recover in time.
+ */
+async function fetchWithRetries(url: string, waiter: Waiter): Promise<Response> {
+  for (let attempt = 1;; attempt++) {
+    const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    if (response.status !== 429 && response.status < 500) return response;
+    await response.body?.cancel();
+    const failure = `could not download ${url} (status ${response.status})`;
+    const askedMs = retryAfterMs(response.headers.get("Retry-After") ?? "", waiter.nowMs());
+    if (askedMs > RETRY_AFTER_MS_MAX) {
+      throw new BuildError(
+        `${failure}. The server asked for a longer wait than the limit of ${
+          RETRY_AFTER_MS_MAX / 60_000
+        } minutes. ` +
+          `Try again in ${Math.ceil(askedMs / 60_000)} minutes`,
+      );
+    }
+    const delayMs = RETRY_DELAYS_MS[attempt - 1];
+    if (delayMs === undefined) {
+      throw new BuildError(`${failure} in ${attempt} attempts. The server is busy or down. Try again later`);
+    }
+    await waiter.wait(Math.max(delayMs, askedMs), failure);
+  }
+}
+
+/** Parses a `Retry-After` header, which holds a number of seconds or a date. @returns 0 if it holds neither. */
+function retryAfterMs(header: string, nowMs: number): number {
+  return /^\d+$/.test(header) ? Number(header) * 1000 : (Date.parse(header) - nowMs) || 0;
 }
 
 if (import.meta.main) {
