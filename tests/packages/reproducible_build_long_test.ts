@@ -1,4 +1,4 @@
-/** Two builds of one commit give the same executable. */
+/** In the same environment, two builds of one commit give the same executable. See "Builds" in CONTRIBUTING.md. */
 import { createHash } from "node:crypto";
 import { output, run } from "../../scripts/build/executable/run.ts";
 import { EXIT_UNREACHABLE } from "../../scripts/build/targets.ts";
