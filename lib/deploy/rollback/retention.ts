@@ -78,6 +78,8 @@ export function leftOutBy(history: DeploymentHistory, routes: Routes, { retains 
 function isDue(history: DeploymentHistory, routes: Routes, fleet: FleetState): boolean {
   if (routes.value !== "main") return routes.value === "taken-back";
   if (routes.destinations.size > 0) return true;
+  // A value finds its files through a host that has run it. Without such a host, renewing would lose the files.
+  if (fleet.main.files !== "" && fleet.current.size === 0 && !history.hasOtherTargets) return false;
   const { value, hosts, others } = history;
   const heard = [...hosts.values(), ...others].flatMap((member) => member.heard).map(({ stamp }) => stamp);
   const later = [...fleet.lastStamps, ...heard].filter((stamp) => stamp > value!.revision.stamp);

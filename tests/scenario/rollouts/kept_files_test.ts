@@ -7,9 +7,9 @@ import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 const RETAINED = "v1 R app=1 env=e1";
 const PLAIN = "v1 app=1 env=e1";
 
-async function play(sequence: string) {
+async function play(sequence: string, hosts = ["a", "b"]) {
   const steps = parseSequence(sequence);
-  const player = await new Player(["a", "b"], steps).start();
+  const player = await new Player(hosts, steps).start();
   for (const step of steps) await player.play(step);
   return { player, act: player.acts.at(-1), story: player.acts.map(actText).join("\n") };
 }
@@ -266,6 +266,31 @@ Deno.test("A rollout without -file refuses other files that were rolled back, an
   const { act, story } = await play("v1 R app=1; v2 app=2; rb @a; v2 @a");
   ok(isRefused(act), story);
   match(act.output.at(-1), /because they were rolled back\. Send them again with -file$/);
+});
+
+const BROKEN = `${RETAINED}; v2 R K app=2 fail=a`;
+/** v3 does not build, so its automatic rollback has nothing to undo. */
+const EMPTY_ROLLBACK = `${BROKEN}; v3 R A K app=3 nobuild`;
+
+for (
+  const [next, host, version] of [
+    ["v4 R K app=4", "a", "v4(4,e1)"],
+    ["join b", "b", "v1(1,e1)"],
+  ]
+) {
+  Deno.test(`after an automatic rollback that changed nothing, '${next}' works`, async () => {
+    const { act, story } = await play(`${EMPTY_ROLLBACK}; ${next}`, ["a"]);
+    deepEqual(act.runs.map((run) => [run.host, run.version.text]), [[host, version]], story);
+  });
+}
+
+Deno.test("an automatic rollback that changed nothing does not affect what a restart says", async () => {
+  const [before, after] = [
+    await play(`${BROKEN}; restart`, ["a"]),
+    await play(`${EMPTY_ROLLBACK}; restart`, ["a"]),
+  ];
+  match(before.act.output.join(), /^v2 failed/);
+  deepEqual(after.act.output, before.act.output, after.story);
 });
 
 const ROTATION = "v1 R K env=e2";
