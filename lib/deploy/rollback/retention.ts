@@ -78,9 +78,11 @@ export function leftOutBy(history: DeploymentHistory, routes: Routes, { retains 
 function isDue(history: DeploymentHistory, routes: Routes, fleet: FleetState): boolean {
   if (routes.value !== "main") return routes.value === "taken-back";
   if (routes.destinations.size > 0) return true;
-  // A value finds its files through a host that has run it. Without such a host, renewing would lose the files.
-  if (fleet.main.files !== "" && fleet.current.size === 0 && !history.hasOtherTargets) return false;
   const { value, hosts, others } = history;
+  // A value finds its files through a host that has run it, or that is offered it. Without one, renewing would lose them.
+  const mayHaveHolder = fleet.current.size > 0 || history.hasOtherTargets ||
+    hosts.values().some(({ hasRetained, wasSkipped }) => hasRetained && wasSkipped);
+  if (fleet.main.files !== "" && !mayHaveHolder) return false;
   const heard = [...hosts.values(), ...others].flatMap((member) => member.heard).map(({ stamp }) => stamp);
   const later = [...fleet.lastStamps, ...heard].filter((stamp) => stamp > value!.revision.stamp);
   // A rollback plans again before it retains, and must not take its own runs for a reason to drop the renewal.

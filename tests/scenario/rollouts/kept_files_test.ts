@@ -284,6 +284,13 @@ for (
   });
 }
 
+Deno.test("an automatic rollback with nothing to undo still restores the retained version through a skipped host", async () => {
+  const broken = `${RETAINED}; break v2; v2 R K app=2 max=2`;
+  const { player, story } = await play(`${broken}; only a v1; v3 R A K app=3 nobuild`);
+  await player.rest(60_000);
+  deepEqual(["a", "b"].map((name) => player.world.host(name).payloads.at(-1)), ["v1", "v1"], story);
+});
+
 Deno.test("an automatic rollback that changed nothing does not affect what a restart says", async () => {
   const [before, after] = [
     await play(`${BROKEN}; restart`, ["a"]),
