@@ -14,7 +14,7 @@ import { leadUploadedRollout, type Request } from "../deploy/lead_rollout.ts";
 import { readRequest } from "../deploy/option_flags.ts";
 import { printable } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
-import { askForIdleApp, groupsOf, payloadIn, versionsText } from "./current_runs.ts";
+import { askForIdleApp, groupsOf, type IdleApp, payloadIn, versionsText } from "./current_runs.ts";
 import { withRestartHints } from "./restart_hints.ts";
 
 const BY_HAND = "'serf rollout -keep-files -file=.env'";
@@ -100,14 +100,25 @@ async function sharedRun(client: RpcClient, name: string): Promise<RunGroup> {
   const app = await askForIdleApp(client, name);
   const groups = groupsOf(app, app.hosts.filter(({ run }) => run).map(({ member }) => member));
   if (groups.length === 1) return groups[0]!.run!;
-  const differInFiles = groups.every(({ run }) => run!.version === groups[0]!.run!.version);
-  const afterInterrupt = differInFiles
-    ? `. If the last rollout was an interrupted 'serf app env', run \`serf rollback ${name}\`, and then repeat the change`
-    : "";
   throw new CommandFailure(
     printable`The hosts have different versions: ${versionsText(groups)}. ` +
-      `Finish or roll back the last rollout, or send each group its own file with ${BY_HAND} and -node${afterInterrupt}`,
+      `Finish or roll back the last rollout, or send each group its own file with ${BY_HAND} and -node` +
+      finishingAdvice(app, groups.map(({ run }) => run!)),
   );
+}
+
+/**
+ * An interrupted change leaves one version with two sets of files. A rollout without `-file` sends the newer set, which
+ * is safe only if that set was meant for all hosts.
+ */
+function finishingAdvice({ name, lastRelease: last }: IdleApp, runs: readonly RunGroup[]): string {
+  if (last?.isSelection !== false || last.isTakenBack) return "";
+  const changed = runs.find(({ files }) => files === last.files);
+  if (changed === undefined || runs.some(({ version }) => version !== last.version)) return "";
+  const command = rolloutCommand(runs.some(({ isRetained }) => isRetained) ? ["-retain"] : [], name, changed);
+  return command === undefined
+    ? ""
+    : printable`. To finish an interrupted 'serf app env', run \`${command}\``;
 }
 
 /** Returns `.env` as it was sent. A dry run lets the leader compare this host's copy with the version's own file. */

@@ -7,7 +7,7 @@ import type { Base } from "../file_sets/command_upload.ts";
 import { selectionFlags } from "../model/advised_command.ts";
 import type { KnownRelease } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
-import { identityOf } from "../model/version_identity.ts";
+import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { checkDestinations, checkRoutes } from "../rollback/guard.ts";
 import { concerning, type DeploymentHistory, quoted, Refusal, releasesOf } from "../rollback/history.ts";
 import { failureText, reasonsToAvoid, rollbacksOf } from "../rollback/outcomes.ts";
@@ -62,10 +62,13 @@ function unfinishedReleaseAdvice(
   // Repeating a canary would leave the hosts as different as they are now.
   const canFinish = rollbacksOf(history, release).length === 0 &&
     (!release.isSelection || members.every((member) => release.targets?.includes(member)));
+  const target = rollbackTarget(history);
   // `serf app env` cannot be repeated while the hosts differ. Its releases look like those of `-keep-files -file=.env`.
-  const mayBeAppEnv = canFinish && !!release.keptFrom && release.namedFiles?.join() === ENV_FILE;
-  const canUndo = (mayBeAppEnv || failures.some(({ wasStopped }) => !wasStopped)) && acceptsRollback(history);
-  const proviso = mayBeAppEnv && canUndo ? ", but roll back first if that was 'serf app env'" : "";
+  // If the edited version never worked, a rollback would undo that version too.
+  const mayBeAppEnv = canFinish && release.namedFiles?.join() === ENV_FILE && !!release.keptFrom &&
+    target?.files === release.keptFrom;
+  const canUndo = mayBeAppEnv || target !== undefined && failures.some(({ wasStopped }) => !wasStopped);
+  const proviso = mayBeAppEnv ? ", but roll back first if that was 'serf app env'" : "";
   const rollback = rollbackCommand(settings.name, selectionFlags(settings));
   return [
     `${quoted(version)} ${failureText(failures)}`,
@@ -80,15 +83,16 @@ function isCause(release: KnownRelease, { base, files, sets }: Conflict): boolea
     (!release.keptFrom || files.every((file) => release.namedFiles?.includes(file)));
 }
 
-function acceptsRollback(history: DeploymentHistory): boolean {
+/** The version that `serf rollback` would restore; undefined if it would be refused. */
+function rollbackTarget(history: DeploymentHistory): VersionIdentity | undefined {
   try {
     const mark = markLastRelease(history);
     const routes = routesOf(history, mark);
     checkRoutes(history, mark, routes, false);
     checkDestinations(history, mark, routes, [], false);
-    return true;
+    return routes.main;
   } catch (error) {
-    if (error instanceof Refusal) return false;
+    if (error instanceof Refusal) return undefined;
     throw error;
   }
 }
