@@ -246,10 +246,8 @@ install_archive() {
 # and would hide the units of a package that is installed later.
 check_service_access() {
   # Without flags, a new version may only be meant as an upgrade for an agent that is started some other way.
-  case $init_flags in
-  '') [ "$present_version" = "$version" ] || return 0 ;;
-  *" -dir"[\ =]* | *" --dir"[\ =]*) return ;;
-  esac
+  [ -n "$init_flags" ] || [ "$present_version" = "$version" ] || return 0
+  if printf '%s\n' "$init_flags" | grep -Eq ' --?(dir|print|h|help)([ =]|$)'; then return; fi
   for unit in serf.service serf@.service; do
     if [ -e "/etc/systemd/system/$unit" ] || has_unit "$unit"; then return; fi
   done

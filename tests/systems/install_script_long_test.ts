@@ -255,8 +255,10 @@ async function refusesPrivateCopy(host: BootedDebian): Promise<void> {
   await expectRefusal(`${PIPED} -access=group`, "/usr/local/bin/serf");
 
   // These runs don't need the service.
-  await host.run(`set -e; PATH=/root/download:$PATH; ${PIPED} -dir=/root/own; ${REMOVE}
-    install /shared/released /root/download/serf; ${PIPED}; serf version | grep -x ${RELEASE}; ${REMOVE}`);
+  await host.run(
+    `set -e; PATH=/root/download:$PATH; ${PIPED} -dir=/root/own; ${REMOVE}; ${PIPED} -help; ${REMOVE}
+    install /shared/released /root/download/serf; ${PIPED}; serf version | grep -x ${RELEASE}; ${REMOVE}`,
+  );
 
   // These setups can reach the file.
   const dropIn = "/etc/systemd/system/serf.service.d";
