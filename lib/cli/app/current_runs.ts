@@ -1,7 +1,7 @@
 /** Finds out what an application's hosts run, for the commands that roll out the running version again. */
 import { listNames } from "../../base/human_text.ts";
 import { payloadOf } from "../../deploy/model/entry.ts";
-import type { LastRelease, RunGroup } from "../../deploy/model/inventory.ts";
+import type { RunGroup } from "../../deploy/model/inventory.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
 import { identityKey, identityOf } from "../../deploy/model/version_identity.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
@@ -16,20 +16,15 @@ interface VersionGroup {
   readonly run: RunGroup | undefined;
 }
 
-export interface IdleApp extends AppState {
-  readonly lastRelease: LastRelease | undefined;
-}
-
 /** @throws {CommandFailure} if a rollout is in progress, or if no host has a version. */
-export async function askForIdleApp(client: RpcClient, name: string): Promise<IdleApp> {
+export async function askForIdleApp(client: RpcClient, name: string): Promise<AppState> {
   const { apps: [app], deployed } = await askForApps(client, name);
   if (deployed.rollouts.some(({ end }) => end === undefined)) {
     throw new CommandFailure(
       `A rollout of ${name} is in progress. Wait for it with: serf rollout -watch ${name}`,
     );
   }
-  const lastRelease = deployed.deployments.find((each) => each.name === name)?.lastRelease;
-  if (app!.hosts.some(({ run }) => run)) return { ...app!, lastRelease };
+  if (app!.hosts.some(({ run }) => run)) return app!;
   throw new CommandFailure(`No reachable host has a version of ${name}. Deploy one with 'serf rollout'`);
 }
 

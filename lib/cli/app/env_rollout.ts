@@ -14,7 +14,7 @@ import { leadUploadedRollout, type Request } from "../deploy/lead_rollout.ts";
 import { readRequest } from "../deploy/option_flags.ts";
 import { printable } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
-import { askForIdleApp, groupsOf, type IdleApp, payloadIn, versionsText } from "./current_runs.ts";
+import { askForIdleApp, groupsOf, payloadIn, versionsText } from "./current_runs.ts";
 import { withRestartHints } from "./restart_hints.ts";
 
 const BY_HAND = "'serf rollout -keep-files -file=.env'";
@@ -35,7 +35,7 @@ export function rollOutChanges(
   const { ui } = context.platform;
   const { name } = app;
   return withClient(context, async (client) => {
-    const run = await sharedRun(client, name);
+    const run = await sharedRun(context, client, name);
     const base = {
       ...readRequest(context),
       name,
@@ -77,11 +77,7 @@ function closingNoteFor(
   }
   if (back === undefined || back.exitCode === 1) return undefined;
   // If the edited version had never worked, the rollback goes further back.
-  const target = plan?.wayBack;
-  if (
-    target === undefined || target.others?.length ||
-    meantBy(target.to.version, [identityOf(edited)]).length === 0
-  ) {
+  if (!returnsTo(plan, [edited])) {
     return "The change failed, and the rollback target was an earlier version, with its own variables. " +
       `Before you try again, run: serf deployed ${name}`;
   }
@@ -96,29 +92,40 @@ function notRetainedText(name: string, run: RunGroup): string {
   return printable`This version is not retained, so new hosts won't get it. To retain it afterwards, run: ${command}\n`;
 }
 
-async function sharedRun(client: RpcClient, name: string): Promise<RunGroup> {
+async function sharedRun(context: CommandContext, client: RpcClient, name: string): Promise<RunGroup> {
   const app = await askForIdleApp(client, name);
   const groups = groupsOf(app, app.hosts.filter(({ run }) => run).map(({ member }) => member));
   if (groups.length === 1) return groups[0]!.run!;
+  const advice = await undoesOnlyFiles(context, client, name, groups.map(({ run }) => run!))
+    ? `. If the last rollout was an interrupted 'serf app env', run \`serf rollback ${name}\`, and then repeat the change`
+    : "";
   throw new CommandFailure(
     printable`The hosts have different versions: ${versionsText(groups)}. ` +
-      `Finish or roll back the last rollout, or send each group its own file with ${BY_HAND} and -node` +
-      finishingAdvice(app, groups.map(({ run }) => run!)),
+      `Finish or roll back the last rollout, or send each group its own file with ${BY_HAND} and -node${advice}`,
   );
 }
 
 /**
- * An interrupted change leaves one version with two sets of files. A rollout without `-file` sends the newer set, which
- * is safe only if that set was meant for all hosts.
+ * True if the hosts differ only in their files, and a dry run shows that a rollback would return to one of these
+ * versions. If the edited version had never worked, a rollback would go further back.
  */
-function finishingAdvice({ name, lastRelease: last }: IdleApp, runs: readonly RunGroup[]): string {
-  if (last?.isSelection !== false || last.isTakenBack) return "";
-  const changed = runs.find(({ files }) => files === last.files);
-  if (changed === undefined || runs.some(({ version }) => version !== last.version)) return "";
-  const command = rolloutCommand(runs.some(({ isRetained }) => isRetained) ? ["-retain"] : [], name, changed);
-  return command === undefined
-    ? ""
-    : printable`. To finish an interrupted 'serf app env', run \`${command}\``;
+async function undoesOnlyFiles(
+  context: CommandContext,
+  client: RpcClient,
+  name: string,
+  runs: readonly RunGroup[],
+): Promise<boolean> {
+  if (runs.some(({ version }) => version !== runs[0]!.version)) return false;
+  const request = { ...readRequest(context), name, version: undefined, dryRun: true };
+  const plan = await client.ask("rollback", request).catch(() => undefined);
+  return returnsTo(plan, runs);
+}
+
+/** True if the plan's only rollback target is one of `runs`. */
+function returnsTo(plan: RolloutPlan | undefined, runs: readonly RunGroup[]): boolean {
+  const target = plan?.wayBack;
+  return target !== undefined && !target.others?.length &&
+    meantBy(target.to.version, runs.map(identityOf)).length > 0;
 }
 
 /** Returns `.env` as it was sent. A dry run lets the leader compare this host's copy with the version's own file. */

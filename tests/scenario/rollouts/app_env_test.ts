@@ -143,7 +143,7 @@ for (const retain of [["-retain"], []]) {
       match(refusal, /'serf app env'/);
       const [, command] = /run `serf (.*?)`/.exec(refusal);
       equal((await fleet.finish(world.type(fleet.lb, command))).exitCode, 0);
-      match(await change(0, { B: "2" }), refused === "app env" ? /^B already has/ : /^Changing B/);
+      match(await change(0, { B: "2" }), /^Changing B/);
       const { output } = await world.run(fleet.lb, "deployed deploy");
       match(output, retain.length > 0 ? /^deploy .* w1, w2 .* Retained$/ : /^deploy .* w1, w2 .* on \w+$/);
       equal((await fleet.finish(world.type(fleet.lb, next))).exitCode, 0);
@@ -165,20 +165,21 @@ Deno.test("after Ctrl-C in app env, no advice undoes a version that failed for l
 
   const { output } = await world.run(fleet.lb, `rollout -keep-files ${fleet.file("v3")} deploy v3`);
   ok(output.startsWith("Error") && !output.includes("serf rollback"), output);
-  const [, command] = /run `serf (.*?)`/.exec(await change(1, { B: "2" }));
-  equal((await fleet.finish(world.type(fleet.lb, command))).exitCode, 0);
-  deepEqual(
-    hosts.map((host) => [host.payloads.at(-1), envOf(host)]),
-    Array(2).fill(["v2", "A=.env\nB='2'\n"]),
-  );
+  match(await change(1, { B: "2" }), /'serf rollout -keep-files -file=\.env' and -node\n$/);
 });
 
-Deno.test("app env does not suggest giving a canary's code or secret to all hosts", async () => {
-  for (const canary of [["v2", "-file=app=other"], ["v1", "-file=.env=other"]]) {
-    const { fleet, change } = await start("-file=.env");
-    await fleet.rollOut(...canary, "-keep-files", "-node=w2");
-    match(await change(1, { B: "2" }), /^The hosts have different versions: .* and -node\n$/);
-  }
+Deno.test("app env does not suggest rolling back a canary of another version", async () => {
+  const { fleet, change } = await start("-file=.env");
+  await fleet.rollOut("v2", "-keep-files", fleet.file("v2"), "-node=w2");
+  match(await change(1, { B: "2" }), /^The hosts have different versions: .* and -node\n$/);
+});
+
+Deno.test("app env suggests no command after a canary got its own secret back", async () => {
+  const { world, fleet, change } = await start("-file=.env", "-retain");
+  await fleet.rollOut("v1", "-keep-files", "-file=.env=other", "-node=w2");
+  await fleet.rollOut("v1", "-keep-files", "-file=.env=serf.sig", "-retain");
+  equal((await fleet.finish(world.type(fleet.lb, "rollback -node=w2 deploy"))).exitCode, 0);
+  match(await change(1, { B: "2" }), /^The hosts have different versions: .* and -node\n$/);
 });
 
 Deno.test("app env refuses an altered copy of .env, different versions, and signed versions", async () => {
