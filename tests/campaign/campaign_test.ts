@@ -23,6 +23,11 @@ Deno.test("campaign: a restarted member gets earlier events that only one of its
   ok(runSeed(1798787082, { without: ["busy"] }, CORPUS).checks > 100);
 });
 
+Deno.test("campaign: a restarted member forgets a forged member whose leave was replayed", () => {
+  const without = ["loss", "duplicate", "latency", "firewall", "bad-link", "flapping"] as const;
+  ok(runSeed(1798930331, { without }, CORPUS).checks > 100);
+});
+
 Deno.test("campaign: the trace hash depends on the seed only", () => {
   for (const seed of sized([11], [11, 12, 13])) {
     equal(runSeed(seed, {}, CORPUS).hash, runSeed(seed, {}, CORPUS).hash);

@@ -49,7 +49,7 @@ export class SnapshotChecker {
   readonly #rejoinAfterLeave: boolean;
   // Bounded: one per node.
   readonly #models = new Map<SimNode<SerfLife>, Model>();
-  /** The names of the members that have left or were forced to leave. */
+  /** The names of the members that have left, were forced to leave, or exist only in hostile packets. */
   readonly #departed = new Set<string>();
   #comparisons = 0;
   #recoveries = 0;
@@ -125,6 +125,11 @@ export class SnapshotChecker {
   }
 
   onForceLeave(name: string): void {
+    this.#departed.add(name);
+  }
+
+  /** Records a name that came from a hostile packet. Such packets can also announce that it has left, at any time. */
+  onForgedMember(name: string): void {
     this.#departed.add(name);
   }
 

@@ -233,6 +233,7 @@ export class CampaignWorld {
       onEvent: (event) => {
         this.#checkNotDelivered(member, event);
         this.#recordPruned(member, event);
+        this.#recordForged(event);
         this.snapshots.onEvent(member, event);
         this.falsePositives.onEvent(member, event);
       },
@@ -270,6 +271,13 @@ export class CampaignWorld {
       }
       pruned.add(name);
       this.count("pruned while alive");
+    }
+  }
+
+  #recordForged(event: SerfEvent): void {
+    if (!this.#hasInjectedNames || event.type !== "member-join") return;
+    for (const { name } of event.members) {
+      if (!this.disks.has(name)) this.snapshots.onForgedMember(name);
     }
   }
 
