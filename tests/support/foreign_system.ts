@@ -56,7 +56,8 @@ export const WINDOWS: ForeignSystem = {
   command: `${WINE}/wine64 /opt/win32-x64/package/deno.exe`,
   program: `Z:\\serf\\${ENTRY}`,
   // `wineserver --wait` waits until wine has written its registry. Without the registry, wine finds no program.
-  preparation: `${WINE}/wine64 wineboot --init && ${WINE}/wineserver --wait`,
+  // If an earlier attempt was interrupted, wine cannot complete the directory that it left.
+  preparation: `rm -rf /root/.wine && ${WINE}/wine64 wineboot --init && ${WINE}/wineserver --wait`,
 };
 
 /** The directory of our bundled program in the Debian system. */
