@@ -28,6 +28,10 @@ Deno.test("campaign: a restarted member forgets a forged member whose leave was 
   ok(runSeed(1798930331, { without }, CORPUS).checks > 100);
 });
 
+Deno.test("campaign: a member that restarts during another's move finds it when the announcement is repeated", () => {
+  ok(runSeed(1798931556, { chaosMs: 24_685, without: ["firewall"] }, CORPUS).checks > 100);
+});
+
 Deno.test("campaign: the trace hash depends on the seed only", () => {
   for (const seed of sized([11], [11, 12, 13])) {
     equal(runSeed(seed, {}, CORPUS).hash, runSeed(seed, {}, CORPUS).hash);

@@ -107,26 +107,34 @@ Deno.test("FalsePositiveChecker excuses a member that has moved only if it canno
 });
 
 Deno.test("FalsePositiveChecker accepts a late report of a move only if the observer restarted during the move", () => {
-  const report = ({ moves = [true], restartAfterMs = 2_000, reportAfterMs = 2_000 }) => () => {
-    const { world, nodes: [a, b] } = agreedWorld();
-    const { cluster, falsePositives } = world;
-    const { name, ip, port } = a.life.serf.member(b.name)!;
-    falsePositives.beginFaults(["move"]);
-    for (const isMove of moves) {
-      b.crash();
-      if (isMove) b.address = world.freshAddress();
-      world.start(b);
-    }
-    world.join(b, 1);
-    cluster.runFor(restartAfterMs);
-    falsePositives.onRestart(a);
-    cluster.runFor(reportAfterMs);
-    falsePositives.onEvent(a, { type: "member-failed", members: [{ name, ip, port }] });
-  };
+  const report =
+    ({ moves = [true], restartAfterMs = 2_000, reportAfterMs = 2_000, isFound = true }) => () => {
+      const { world, nodes: [a, b] } = agreedWorld();
+      const { cluster, falsePositives } = world;
+      const { name, ip, port } = a.life.serf.member(b.name)!;
+      falsePositives.beginFaults(["move"]);
+      for (const isMove of moves) {
+        b.crash();
+        if (isMove) b.address = world.freshAddress();
+        world.start(b);
+      }
+      world.join(b, 1);
+      cluster.runFor(restartAfterMs);
+      falsePositives.onRestart(a);
+      cluster.runFor(reportAfterMs);
+      falsePositives.onEvent(a, { type: "member-failed", members: [{ name, ip, port }] });
+      if (!isFound) b.address = world.freshAddress();
+      cluster.runFor(1);
+    };
   doesNotThrow(report({}));
-  const changes = [{ moves: [false] }, { moves: [true, false] }, { restartAfterMs: 4_000 }, {
-    reportAfterMs: 4_000,
-  }];
+  doesNotThrow(report({ reportAfterMs: 6_000 }));
+  const changes = [
+    { moves: [false] },
+    { moves: [true, false] },
+    { restartAfterMs: 4_000 },
+    { reportAfterMs: 4_000, isFound: false },
+    { reportAfterMs: 8_000 },
+  ];
   for (const change of changes) {
     throws(report(change), /although it runs/);
   }

@@ -1,7 +1,9 @@
 /** Finds false positives: reports that a member has failed, although it runs and all others can reach it. */
 import { Address } from "../../lib/base/address.ts";
 import { AssertionError } from "../../lib/base/assert.ts";
+import { Timer } from "../../lib/base/timer_heap.ts";
 import type { SerfEvent } from "../../lib/serf/events.ts";
+import { MemberStatus } from "../../lib/serf/members/member.ts";
 import type { SimCluster } from "../../lib/sim/sim_cluster.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
@@ -32,6 +34,8 @@ const HARMFUL_WITHOUT_UDP: readonly FaultName[] = [...TCP_FAULTS, "move"];
 
 /** A report that comes this soon after a restart can be about the end before it, which the death watch checks for 2.6 s. */
 const RESTART_MS = 3_000;
+/** A moved member repeats its announcement after this time. See "Address changes" in protocol.md. */
+const REPEAT_MS = 5_000;
 
 /** The running members that are checked. "settled" leaves out those that have just restarted. */
 type Watched = "none" | "settled" | "all";
@@ -106,13 +110,18 @@ export class FalsePositiveChecker {
 
   /**
    * True if the report is about the member's old address, and is late because the observer restarted during the move.
-   * The report is correct: the process at that address did crash.
+   * The report is correct: the process at that address did crash. If the observer had to wait for the repeated
+   * announcement, it must also list the member at the new address at once.
    */
   #missedMove(observer: SimNode<SerfLife>, member: SimNode<SerfLife>, reported: Address): boolean {
-    if (!this.#addresses.get(member)!.previous?.equals(reported) || !this.#hasJustRestarted(observer)) {
-      return false;
-    }
-    return this.#restartsMs.get(observer)! - this.#restartsMs.get(member)! < RESTART_MS;
+    const { clock } = this.#cluster.world;
+    const restartMs = this.#restartsMs.get(observer) ?? -Infinity;
+    if (!this.#addresses.get(member)!.previous?.equals(reported)) return false;
+    if (restartMs - this.#restartsMs.get(member)! >= RESTART_MS) return false;
+    if (this.#hasJustRestarted(observer)) return true;
+    if (clock.nowMs() - restartMs >= RESTART_MS + REPEAT_MS) return false;
+    clock.arm(new Timer(() => checkListed(observer, member)), 0);
+    return true;
   }
 
   /**
@@ -126,4 +135,14 @@ export class FalsePositiveChecker {
     const isInUse = (address: Address) => others.some((other) => other.address.equals(address));
     return !this.#snapshots.rejoinAddressesOf(member).some(isInUse);
   }
+}
+
+/** @throws {AssertionError} unless `observer` lists `member` as alive at its present address. */
+function checkListed(observer: SimNode<SerfLife>, member: SimNode<SerfLife>): void {
+  const listed = observer.life.serf.member(member.name);
+  const address = listed?.status === MemberStatus.alive
+    ? Address.fromBytes(listed.ip, listed.port)
+    : undefined;
+  if (address?.equals(member.address)) return;
+  throw new AssertionError(`${observer.name} has lost ${member.name} after its move, although it runs`);
 }
