@@ -20,6 +20,7 @@ export const RELEASES = {
   "1.9.1": "b9bbac3a",
   "1.10.0": "e3a917ae",
   "1.11.0": "21a75bd9",
+  "1.11.1": "f4612e3c",
 } as const;
 
 /** The commit of the latest release. */
