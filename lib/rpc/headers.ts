@@ -36,16 +36,20 @@ export function encodeRequestHeader(writer: MsgpackWriter, command: string, seq:
 
 /**
  * Decodes the header of a request into an existing object.
+ * @returns false if the value has neither a `Command` nor a `Seq`.
  * @throws {WireError} if the header is malformed. Do not use `into` after an error.
  */
-export function decodeRequestHeader(reader: MsgpackReader, into: RequestHeader): void {
+export function decodeRequestHeader(reader: MsgpackReader, into: RequestHeader): boolean {
   into.command = "";
   into.seq = 0;
+  let hasField = false;
   reader.beginStruct(REQUEST_HEADER);
   for (let field = reader.nextField(); field >= 0; field = reader.nextField()) {
     if (field === 0) into.command = reader.string();
     else into.seq = reader.uint64OrBig();
+    hasField = true;
   }
+  return hasField;
 }
 
 /** The header of a response or stream record. */

@@ -27,6 +27,8 @@ export interface RpcCounters {
   commands: number;
   /** The number of malformed requests. The server disconnects any client that sends one. */
   malformed: number;
+  /** The number of bodies that followed a command that takes none. */
+  bodiesIgnored: number;
   eventsDropped: number;
   logsDropped: number;
   /** The number of dropped query results, such as acks and responses. */
@@ -42,12 +44,15 @@ export class RpcLog {
   readonly #accepts: LogLimiter;
   readonly #faults: LogLimiter;
   readonly #drops: LogLimiter;
+  readonly #ignoredBodies: LogLimiter;
 
   constructor(clock: Clock, logger: Logger) {
     this.#logger = logger;
     this.#accepts = new LogLimiter(clock, logger, 200, 50);
     this.#faults = new LogLimiter(clock, logger, 20, 2);
     this.#drops = new LogLimiter(clock, logger, 5, 0.2);
+    // A working client can do this with every request, so allow only one line per hour in the long run.
+    this.#ignoredBodies = new LogLimiter(clock, logger, 3, 1 / 3600);
   }
 
   accepted(remote: string): void {
@@ -80,6 +85,11 @@ export class RpcLog {
 
   badRequest(cause: string): void {
     this.#faults.log(LogLevel.error, `agent.ipc: Failed to evaluate request: ${cause}`);
+  }
+
+  bodyIgnored(command: string, remote: string): void {
+    const text = `Ignoring a request body from ${remote}, because '${command}' takes none`;
+    this.#ignoredBodies.log(LogLevel.warn, `agent.ipc: ${text}`);
   }
 
   dropped(what: DroppedKind, remote: string): void {
@@ -119,6 +129,7 @@ export class RpcContext {
     clientsDropped: 0,
     commands: 0,
     malformed: 0,
+    bodiesIgnored: 0,
     eventsDropped: 0,
     logsDropped: 0,
     resultsDropped: 0,

@@ -19,6 +19,7 @@
  * the client to read all of it before handling the next request.
  *
  * If the client is not allowed to use a command, the session replies with an error and ignores the request body.
+ * Some published clients send a body after a command that takes none. The session ignores that body too.
  */
 import type { AccessToken } from "../access/access_tokens.ts";
 import { refusalText } from "../access/audit_log.ts";
@@ -100,6 +101,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   #delaysRevocation = false;
   #expected: Expected = "header";
   #command: ServedCommand | undefined;
+  /** The name of the last command, if it takes no body and nothing has followed it yet. */
+  #bodilessCommand: string | undefined;
   /** Resolves when the current request completes. Undefined if no request is in progress. */
   #pending: Promise<void> | undefined;
   /** True if the client must read all queued output before its next request is handled. */
@@ -339,10 +342,17 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   #onValue(): void {
     const reader = this.context.reader.reset(this.#decoder.bytes, this.#decoder.start, this.#decoder.end);
     if (this.#expected === "header") {
-      decodeRequestHeader(reader, this.#header);
-      this.#onHeader();
+      const previous = this.#bodilessCommand;
+      this.#bodilessCommand = undefined;
+      if (decodeRequestHeader(reader, this.#header) || previous === undefined) this.#onHeader();
+      else this.#ignoreBody(previous);
     } else if (this.#expected === "body") this.#handle(this.#command!);
     else this.#expected = "header";
+  }
+
+  #ignoreBody(command: string): void {
+    this.context.counters.bodiesIgnored++;
+    this.context.log.bodyIgnored(command, this.remote);
   }
 
   #onHeader(): void {
@@ -353,6 +363,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     this.#lastRequest = ++this.context.counters.commands;
     this.context.commands.record(1);
     const command = this.#commands.get(name);
+    if (command !== undefined && command.request === undefined) this.#bodilessCommand = name;
     if (this.#state === "new" && name !== "handshake") {
       this.#refuse(seq, RpcErrorText.handshakeRequired, RpcErrorText.handshakeRequired);
     } else if (this.#state === "unauthenticated" && name !== "handshake" && name !== "auth") {
