@@ -112,7 +112,8 @@ export class RpcLog {
 export class RpcContext {
   readonly replies = new MsgpackWriter(4096, "new");
   readonly records = new MsgpackWriter(4096, "new");
-  readonly reader = new MsgpackReader();
+  /** Python's msgpack, for example, encodes a name or token as bin if the program passes it as `bytes`. */
+  readonly reader = new MsgpackReader({ acceptsBinAsText: true });
   readonly members = new MemberEncoder();
   readonly stats = new StatsEncoder();
   readonly events: EventHub;

@@ -6,7 +6,7 @@
  * uint           any integer format, if the value is non-negative and in range; no floats
  * float          float64, float32 or any integer
  * bool           c2, c3, 00, 01
- * string, key    a0-bf, d9, da, db; never bin
+ * string, key    a0-bf, d9, da, db; bin only with the option `acceptsBinAsText`
  * bytes          any string encoding, bin, or an array of integers from 0 to 255
  * struct         map (unknown keys skipped, last duplicate wins), or an array of values in field order
  * ```
@@ -43,6 +43,16 @@ class StructCursor {
   field = -1;
 }
 
+export interface ReaderOptions {
+  /**
+   * The maximum number of values that {@linkcode MsgpackReader.skip} passes over between two resets, including contained
+   * values. It throws above this limit, because a hostile message can have millions of values.
+   */
+  readonly skippedMax?: number;
+  /** Accepts bin for strings and keys, as HashiCorp's agents do since 0.10.2. */
+  readonly acceptsBinAsText?: boolean;
+}
+
 /** Reads the values of one message in order. Reuse one reader for many messages through {@linkcode reset}. */
 export class MsgpackReader {
   #bytes: Uint8Array = NO_BYTES;
@@ -51,17 +61,14 @@ export class MsgpackReader {
   #depth = 0;
   #textStart = 0;
   readonly #cursors = Array.from({ length: STRUCT_DEPTH_MAX }, () => new StructCursor());
+  readonly #acceptsBinAsText: boolean;
   readonly #skippedMax: number;
   /** The number of values that {@linkcode skip} has passed over since {@linkcode reset}. */
   #skipped = 0;
 
-  /**
-   * @param skippedMax the maximum number of values that {@linkcode skip} passes over between two resets, including
-   *   contained values. {@linkcode skip} throws above this limit, because a hostile message can have millions of
-   *   values.
-   */
-  constructor(skippedMax = Infinity) {
+  constructor({ skippedMax = Infinity, acceptsBinAsText = false }: ReaderOptions = {}) {
     this.#skippedMax = skippedMax;
+    this.#acceptsBinAsText = acceptsBinAsText;
   }
 
   /**
@@ -133,7 +140,7 @@ export class MsgpackReader {
 
   /**
    * @returns the next string; "" for nil.
-   * @throws {WireError} for another type, bin included.
+   * @throws {WireError} for another type.
    */
   string(): string {
     const length = this.#text();
@@ -149,9 +156,7 @@ export class MsgpackReader {
     const head = this.#byte();
     if (head === 0xc0) return null;
     let length = this.#rawLength(head);
-    if (length < 0) {
-      length = head === 0xc4 ? this.#byte() : head === 0xc5 ? this.#u16() : head === 0xc6 ? this.#u32() : -1;
-    }
+    if (length < 0) length = this.#binLength(head);
     if (length >= 0) return this.raw(length);
     const count = this.#count(head, ARRAY);
     if (count < 0) throw unexpected("bytes", head, at);
@@ -346,7 +351,8 @@ export class MsgpackReader {
   #text(): number {
     const at = this.#position;
     const head = this.#byte();
-    const length = (head & 0xe0) === 0xa0 ? head & 0x1f : head === 0xc0 ? 0 : this.#rawLength(head);
+    let length = (head & 0xe0) === 0xa0 ? head & 0x1f : head === 0xc0 ? 0 : this.#rawLength(head);
+    if (length < 0 && this.#acceptsBinAsText) length = this.#binLength(head);
     if (length < 0) throw unexpected("a string", head, at);
     const start = this.#position;
     if (length > this.#end - start) throw this.#truncated();
@@ -359,6 +365,11 @@ export class MsgpackReader {
   #rawLength(head: number): number {
     if ((head & 0xe0) === 0xa0) return head & 0x1f;
     return head === 0xd9 ? this.#byte() : head === 0xda ? this.#u16() : head === 0xdb ? this.#u32() : -1;
+  }
+
+  /** The length in the header of a bin value, or -1 when `head` begins another type. */
+  #binLength(head: number): number {
+    return head === 0xc4 ? this.#byte() : head === 0xc5 ? this.#u16() : head === 0xc6 ? this.#u32() : -1;
   }
 
   /** Returns the count in the header of a map or an array; -1 if `head` begins another type. */

@@ -1,8 +1,9 @@
 /** Conversations recorded with HashiCorp's Serf 0.9.4: this agent sends the same replies to the same bytes. */
 import { deepEqual, equal } from "../support/assert.ts";
-import { fakeMember } from "../support/fakes/rpc_backend.ts";
+import { FakeBackend, fakeMember } from "../support/fakes/rpc_backend.ts";
 import { encodeResponseHeader } from "../../lib/rpc/headers.ts";
 import { RPC_COMMANDS } from "../../lib/rpc/commands.ts";
+import { StatsEncoder } from "../../lib/rpc/stats_encoding.ts";
 import { Conversation, encoded } from "../support/rpc_conversation.ts";
 import golden from "./rpc_conversations.json" with { type: "json" };
 
@@ -22,6 +23,22 @@ const DIFFERENCES: Readonly<Record<string, { readonly received: string; readonly
   },
   // This agent does not read the body of a refused request as another header. So it replies only once.
   "join before auth": { received: reply(1, "") + reply(5, "Authentication required"), closed: false },
+  // Like HashiCorp's agent since 0.10.2, this agent accepts bin for text.
+  "command as bin": {
+    received: reply(1, "") + MEMBERS.replace("536571" + "09", "536571" + "01"),
+    closed: false,
+  },
+  "members-filtered: a key as bin": { received: reply(1, "") + MEMBERS, closed: false },
+  "join a list with bin": {
+    received: reply(1, "") + reply(9, "") +
+      hex(encoded((writer) => RPC_COMMANDS.join.reply.write(writer, 1))),
+    closed: false,
+  },
+  "key as bin": {
+    received: reply(1, "") + reply(1, "") +
+      hex(encoded((writer) => new StatsEncoder().encode(writer, new FakeBackend().stats()))),
+    closed: false,
+  },
 };
 
 for (const sample of golden.conversations) {

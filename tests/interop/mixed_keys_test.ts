@@ -4,6 +4,7 @@
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { eventually, membersOf, PATIENCE_MS } from "../lab/agents.ts";
+import { theirsIsAtLeast } from "../lab/binaries.ts";
 import {
   ALIVE,
   type Implementation,
@@ -135,10 +136,10 @@ async function staysOutside(cluster: MixedCluster, key: string): Promise<void> {
       const { code, stdout } = await cluster.by("ours", name, "join", cluster.hostOf(at));
       equal(code, 1);
       // An agent that cannot decrypt the request sends an error and closes the stream.
-      match(
-        stdout,
-        /^Error joining the cluster: 1 error occurred:\n\t\* Failed to join /,
-        `${name} at ${at}`,
+      const failed = name === "theirs" && theirsIsAtLeast("0.10.3") ? "failed" : "Failed";
+      ok(
+        stdout.startsWith(`Error joining the cluster: 1 error occurred:\n\t* ${failed} to join `),
+        `${name} at ${at}: ${stdout}`,
       );
     }
     deepEqual((await membersOf(cluster.ours, agent.rpc)).map((row) => row.name), ["outsider"]);

@@ -4,14 +4,10 @@ import { type AgentCase, differenceBetween, runAgentCase } from "./parity/start_
 import * as starts from "./parity/starts.ts";
 import { withAttempts } from "../support/attempts.ts";
 import { TIMED } from "./parity/timed_comparisons.ts";
-import { ON_PURPOSE } from "./parity/conversations.ts";
 import { testParity } from "./parity/register.ts";
 
 for (const [what, compare] of TIMED) {
-  testParity(
-    `parity: both programs have the same timing-dependent behavior: ${what}`,
-    (programs) => compare(programs, ON_PURPOSE),
-  );
+  testParity(`parity: both programs have the same timing-dependent behavior: ${what}`, compare);
 }
 
 testParity(

@@ -1,15 +1,15 @@
 /**
  * Compares the replies of both programs' agents in the same RPC conversations. The allowed differences are in
- * parity/differences.ts and parity/conversations.ts.
+ * parity/differences.ts and parity/register.ts.
  */
 import { ok } from "../support/assert.ts";
-import { CONVERSATIONS, ON_PURPOSE } from "./parity/conversations.ts";
+import { CONVERSATIONS } from "./parity/conversations.ts";
 import { compareConversations } from "./parity/rpc_comparison.ts";
 import { testParity } from "./parity/register.ts";
 
 testParity(
   "parity: both agents send the same replies in every RPC conversation",
-  (programs) => compareConversations(programs, CONVERSATIONS, ON_PURPOSE),
+  (programs) => compareConversations(programs, CONVERSATIONS),
 );
 
 Deno.test("parity: at least 60 RPC conversations are compared", () => {

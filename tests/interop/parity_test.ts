@@ -3,6 +3,7 @@
  * agents and one of ours. The allowed differences are in parity/differences.ts.
  */
 import { deepEqual, equal, ok } from "../support/assert.ts";
+import { theirsIsAtLeast } from "../lab/binaries.ts";
 import * as lines from "./parity/command_lines.ts";
 import { CommandParity } from "./parity/command_runner.ts";
 import { AGENTS, COMMANDS_ALONE, COMMANDS_IN_CLUSTERS, compareLeave, flagsOf } from "./parity/comparisons.ts";
@@ -18,9 +19,7 @@ const OWN_FLAGS: Readonly<Record<string, readonly string[]>> = {
     "-token-dir=/run/serf",
     "-history=path/to/file",
     "-http-addr=127.0.0.1:7380",
-    "-mdns-iface",
-    "-mdns-disable-ipv4",
-    "-mdns-disable-ipv6",
+    ...theirsIsAtLeast("0.10.2") ? [] : ["-mdns-iface", "-mdns-disable-ipv4", "-mdns-disable-ipv6"],
   ],
   event: ["-retain", "-payload-file=PATH"],
   query: ["-first", "-min=N", "-all", "-payload-file=PATH"],

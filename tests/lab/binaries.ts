@@ -10,6 +10,16 @@ export const STATIC: string | undefined = existing(Deno.env.get("SERF_STATIC"));
 /** The path of HashiCorp's executable, from $HASHICORP_SERF or Debian's package. Undefined when it is not installed. */
 export const THEIRS: string | undefined = existing(Deno.env.get("HASHICORP_SERF") ?? "/usr/bin/serf");
 
+/**
+ * True if HashiCorp's executable is this release or a later one. `serf version` prints an outdated number, so this reads
+ * the version that `go install` records, as `go version -m` does. Debian's build of 0.9.4 has none.
+ */
+export function theirsIsAtLeast(release: string): boolean {
+  const content = THEIRS === undefined ? "" : new TextDecoder("latin1").decode(Deno.readFileSync(THEIRS));
+  const version = /\nmod\tgithub\.com\/hashicorp\/serf\tv([\d.]+)/.exec(content)?.[1] ?? "0.9.4";
+  return version.localeCompare(release, "en", { numeric: true }) >= 0;
+}
+
 /** Registers a test that needs our executable. Without it the test is reported as ignored. */
 export function testOurs(name: string, run: (ours: string) => Promise<void>): void {
   Deno.test({ name, ignore: OURS === undefined, fn: () => run(OURS!) });

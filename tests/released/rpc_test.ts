@@ -5,5 +5,5 @@ import { CONVERSATIONS } from "../interop/parity/conversations.ts";
 
 testReleased(
   "both agents send the same replies",
-  (programs) => compareConversations(programs, CONVERSATIONS, {}),
+  (programs) => compareConversations(programs, CONVERSATIONS),
 );

@@ -86,7 +86,8 @@ export default defineCommand({
   const enough = enoughResponses(flags);
   const question = {
     name,
-    payload,
+    // Since 0.10.2, HashiCorp's agent refuses `_serf_ping` with an empty payload, but not with nil.
+    payload: payload.length === 0 ? null : payload,
     filterNodes: flags.list("node") ?? [],
     filterTags: tags,
     requestAck: !(flags.bool("no-ack") ?? false),

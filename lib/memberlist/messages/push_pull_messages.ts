@@ -152,7 +152,10 @@ export class PushPullMessage {
    * @throws {WireError} when the message is malformed, truncated or too large.
    */
   constructor(message: Uint8Array) {
-    const reader = new MsgpackReader(UNKNOWN_VALUES_MAX).reset(message, Math.min(1, message.length));
+    const reader = new MsgpackReader({ skippedMax: UNKNOWN_VALUES_MAX }).reset(
+      message,
+      Math.min(1, message.length),
+    );
     const header = decodePushPullHeader(reader);
     this.join = header.join;
     this.isBrief = header.isBrief === true;

@@ -51,6 +51,7 @@ export class CommandParity {
   /** Runs the lines in order, because a line can depend on the lines before it. */
   async compare(lines: readonly CommandLine[]): Promise<void> {
     for (const line of lines) {
+      if (this.programs.differences.omitted?.includes(line.args.join(" "))) continue;
       this.#compared++;
       const difference = await this.#differenceOf(line);
       if (difference !== undefined) this.#failures.push(difference);

@@ -9,16 +9,6 @@ export const TOKEN = "sekret";
 export const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const OTHER_KEY = "AAECAwQFBgcICQoLDA0ODw==";
 
-/** Intended differences (docs/compatibility.md). The golden tests have this agent's replies. */
-export const ON_PURPOSE: Readonly<Record<string, string>> = {
-  "members-filtered: bad expression": "a bad expression is answered, and the connection lives",
-  "join before auth": "the body of a refused request is not taken for a further header",
-  "locked: bodies of refused requests": "the body of a refused request is not taken for a further header",
-  "tags with a list": "a list is no map; HashiCorp's agent reads it as a longer map",
-  "a header without a number": "a header inherits nothing from the one before",
-  "respond too much, then less": "between agents of this program, a response can have 60 KiB",
-};
-
 const GOLDEN: readonly Conversation[] = golden.conversations.map(({ name, server, sent }) => ({
   name,
   agent: name.includes("keys of one node") ? "keyed" : server as "open" | "locked",
@@ -49,7 +39,6 @@ const BODIES: readonly Conversation[] = [
   { name: "handshake as an array", agent: "open", steps: [["handshake", [1]], ["members"]] },
   open("event with nil", ["event", null]),
   open("event as an array", ["event", ["e", bytes(1), false]]),
-  open("event with a name as bytes", ["event", { Name: bytes(97) }]),
   open("event with a payload as a list", ["event", { Name: "e", Payload: [1, 2, 255] }]),
   open("event with a list of texts for a payload", ["event", { Name: "e", Payload: ["a"] }]),
   open("event with a number for coalesce", ["event", { Name: "e", Coalesce: 1 }]),
@@ -80,6 +69,7 @@ const BODIES: readonly Conversation[] = [
   open("monitor with a number", ["monitor", { LogLevel: 3 }]),
   open("stop with a text", ["stop", { Stop: "1" }]),
   open("get-coordinate with nil", ["get-coordinate", null]),
+  open("get-coordinate with a name as bytes", ["get-coordinate", { Node: bytes(97) }]),
   open("get-coordinate with a number", ["get-coordinate", { Node: 1 }]),
   open("install-key with a number", ["install-key", { Key: 1 }]),
   open("use-key with nil", ["use-key", null]),

@@ -14,6 +14,10 @@ export interface Differences {
   readonly starts: readonly Difference[];
   /** In RPC records. A record that becomes empty is ignored. */
   readonly records: readonly Difference[];
+  /** The names of the RPC conversations that must differ, with the reasons. */
+  readonly conversations?: Readonly<Record<string, string>>;
+  /** The names of RPC conversations, and the command lines, that are not compared. */
+  readonly omitted?: readonly string[];
 }
 
 /** Our program, and the one that it is compared with. */
@@ -92,7 +96,7 @@ const EVERYWHERE: readonly Difference[] = [
   ],
   [
     "Where no name server answers, Go tells how it failed, Deno 2.9 that it is temporary, and Deno 2.4 nothing.",
-    /(lookup \S*): (?:read udp \S+: i\/o timeout|dial udp \S+: connect: network is unreachable|Temporary failure.*|device or resource busy)/g,
+    /(lookup \S*): (?:read udp \S+: i\/o timeout|dial udp \S+: connect: network is unreachable|Temporary failure in name resolution|device or resource busy)/g,
     "$1: no such host",
   ],
   [
@@ -185,11 +189,31 @@ const RECORDS: readonly Difference[] = [
   ],
 ];
 
-/** The differences to HashiCorp's program. */
+/** The golden tests have this agent's replies. */
+const CONVERSATIONS: Readonly<Record<string, string>> = {
+  "members-filtered: bad expression": "a bad expression is answered, and the connection lives",
+  "join before auth": "the body of a refused request is not taken for a further header",
+  "locked: bodies of refused requests": "the body of a refused request is not taken for a further header",
+  "tags with a list": "a list is no map; HashiCorp's agent reads it as a longer map",
+  "a header without a number": "a header inherits nothing from the one before",
+  "respond too much, then less": "between agents of this program, a response can have 60 KiB",
+};
+
+/** The conversations that differ from those with an agent that refuses bin for text. */
+export const BIN_AS_TEXT: Readonly<Record<string, string>> = Object.fromEntries([
+  "command as bin",
+  "key as bin",
+  "members-filtered: a key as bin",
+  "join a list with bin",
+  "get-coordinate with a name as bytes",
+].map((name) => [name, "bin is accepted for text"]));
+
+/** The differences to every version of HashiCorp's program. register.ts adds those of single versions. */
 export const HASHICORP: Differences = {
   commands: [...RUNS.commands, ...EVERYWHERE, ...COMMANDS],
   starts: [...RUNS.starts, ...EVERYWHERE, ...STARTS],
   records: [...RUNS.records, ...EVERYWHERE, ...RECORDS],
+  conversations: CONVERSATIONS,
 };
 
 /** Removes the differences from a text, so that it can be compared. */

@@ -12,17 +12,15 @@ const THEIR_NET = "127.0.20";
 const OUR_NET = "127.0.21";
 const PORT = 46305;
 
-/** @param onPurpose the names of the conversations that must differ, and the reasons. */
 export function compareConversations(
   programs: Programs,
   conversations: readonly Conversation[],
-  onPurpose: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const { ours, theirs } = programs;
+  const { ours, theirs, differences: { conversations: onPurpose = {}, omitted = [] } } = programs;
   return withPeers(async (start) => {
     await Promise.all([begin(start, theirs, THEIR_NET), begin(start, ours, OUR_NET)]);
     const failures: string[] = [];
-    for (const conversation of conversations) {
+    for (const conversation of conversations.filter(({ name }) => !omitted.includes(name))) {
       const difference = await differenceOf(programs, conversation);
       if (conversation.name in onPurpose === (difference !== undefined)) continue;
       failures.push(difference ?? `${conversation.name} differs no more`);

@@ -17,16 +17,8 @@ const TIMED_SIGNALS: readonly AgentCase[] = [
   joinAndLeave("-profile=local"),
 ];
 
-/** Each comparison gets the names of the RPC conversations that must differ, with the reasons. */
-export const TIMED: readonly (readonly [
-  what: string,
-  compare: (programs: Programs, onPurpose: Readonly<Record<string, string>>) => Promise<void>,
-])[] = [
+export const TIMED: readonly (readonly [what: string, compare: (programs: Programs) => Promise<void>])[] = [
   ["query and reachability in a cluster", (programs) => withAttempts(() => compareTimedQueries(programs))],
   ["signals during a leave", (programs) => withAttempts(() => compareStarts(programs, 180, TIMED_SIGNALS))],
-  [
-    "queries over RPC",
-    (programs, onPurpose) =>
-      withAttempts(() => compareConversations(programs, TIMED_CONVERSATIONS, onPurpose)),
-  ],
+  ["queries over RPC", (programs) => withAttempts(() => compareConversations(programs, TIMED_CONVERSATIONS))],
 ];

@@ -120,6 +120,12 @@ Deno.test("serf query prints acks and responses as they arrive, and removes one 
   equal(agent.closed, 1);
 });
 
+Deno.test("serf query sends nil if there is no payload, which HashiCorp's agent requires of _serf_ping", async () => {
+  const agent = answering("query", { records: [DONE] });
+  equal((await run(agent, "query", "_serf_ping")).code, 0);
+  equal(agent.bodyOf("query")?.["Payload"], null);
+});
+
 Deno.test("serf query: on a terminal, a response cannot send control characters or forge another response", async () => {
   const agent = answering("query", { records: [response("a", "x\nResponse from 'b': y\x1b[2K\n"), DONE] });
   agent.fake.isTerminal = true;

@@ -129,6 +129,22 @@ Deno.test("RpcSession: a request without a command or number does not inherit th
   await talk.ended;
 });
 
+Deno.test("RpcSession: a client can send text as bin, such as its token", async () => {
+  const bin = (text: string) => new TextEncoder().encode(text);
+  const talk = await Conversation.begun("sekret");
+  const auth = (seq: number, token: string) =>
+    request("auth", seq, (w) => w.mapHeader(1).bytes(bin("AuthKey")).bytes(bin(token)));
+  const long = "\u00e9".repeat(200);
+  const forceLeave = request("force-leave", 4, (w) => w.mapHeader(1).string("Node").bytes(bin(long)));
+  deepEqual(values(await talk.say(auth(2, "wrong"), auth(3, "sekret"), forceLeave)), [
+    failed(2, "Invalid authentication token"),
+    ok_(3),
+    ok_(4),
+  ]);
+  equal(talk.backend.calls[0]![1], long);
+  await talk.hangUp();
+});
+
 Deno.test("RpcSession: a reply has the request's number, up to 2^64-1", async () => {
   const talk = await Conversation.begun();
   for (const seq of [0, 255, 2 ** 53 - 1, 2n ** 53n, 2n ** 63n + 1n, 2n ** 64n - 1n]) {
