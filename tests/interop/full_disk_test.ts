@@ -32,7 +32,12 @@ class DiskAgent {
   eventTime = 1;
   #agent: RunningAgent | undefined;
 
-  constructor(readonly binary: string, readonly host: string, readonly disk: SmallDisk) {}
+  constructor(
+    readonly binary: string,
+    readonly host: string,
+    readonly disk: SmallDisk,
+    readonly isOurs: boolean,
+  ) {}
 
   get agent(): RunningAgent {
     return this.#agent!;
@@ -56,13 +61,16 @@ class DiskAgent {
     return runCommand(OURS!, [command, `-rpc-addr=${this.agent.rpc}`, ...args]);
   }
 
-  /** Sends user events, and waits until the agent has delivered all. */
+  /** Sends user events, and waits until the agent has handled all. */
   async acknowledges(count: number): Promise<void> {
     const tap = await EventTap.open(this.agent.rpc, "user");
     try {
       await tap.send(Array.from({ length: count }, () => ({ name: "e", payload: "", coalesce: false })));
-      await eventually("its stream tells of all", PATIENCE_MS, () => tap.received.length === count);
       this.eventTime += count;
+      await eventually("it has handled all events", PATIENCE_MS, async () => {
+        // HashiCorp's agent can drop records from a stream during a burst.
+        return this.isOurs ? tap.received.length === count : await this.#eventClock() === this.eventTime;
+      });
     } finally {
       tap.close();
     }
@@ -72,8 +80,11 @@ class DiskAgent {
   async isWell(tags: Record<string, string>): Promise<void> {
     const [member] = await membersOf(OURS!, this.agent.rpc);
     deepEqual([member?.name, member?.status, member?.tags], ["a", "alive", tags]);
-    const { stdout } = await this.by("info");
-    equal(Number(/event_time = (\d+)/.exec(stdout)![1]), this.eventTime);
+    equal(await this.#eventClock(), this.eventTime);
+  }
+
+  async #eventClock(): Promise<number> {
+    return Number(/event_time = (\d+)/.exec((await this.by("info")).stdout)![1]);
   }
 
   /** Starts the agent and fills its disk. @returns the agent's log line about the full disk. */
@@ -111,7 +122,7 @@ function testDisk(name: string, run: (ours: DiskAgent, theirs: DiskAgent) => Pro
           await disk.write("keys", JSON.stringify([KEY]));
           await disk.write("tags", '{"role":"web"}');
           const executable = await disk.executable(`${directory}/agent-${i}`, binary);
-          agents.push(new DiskAgent(executable, `127.0.108.${1 + i}`, disk));
+          agents.push(new DiskAgent(executable, `127.0.108.${1 + i}`, disk, i === 0));
         }
         await run(agents[0]!, agents[1]!);
       } finally {
