@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { ROOT } from "../support/root.ts";
 
 /** The files that only the full tier runs. */
-const FULL_TIER = /^tests\/(?:faults|hostile)\/|_long_test\.ts$/;
+const FULL_TIER = /^tests\/(?:faults|hostile|published)\/|_long_test\.ts$/;
 
 function* filesIn(folder: string): Generator<string> {
   for (const { name, isDirectory } of Deno.readDirSync(`${ROOT}/${folder}`)) {
