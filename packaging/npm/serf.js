@@ -5,6 +5,7 @@
  */
 import { execFile, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
+import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
@@ -40,6 +41,11 @@ function fail(text) {
   process.exit(1);
 }
 
+/** What a shell reports for a process that this signal killed. */
+function exitCodeOf(signal) {
+  return 128 + constants.signals[signal];
+}
+
 async function findDeno() {
   let errors = "";
   for (const [command, ...args] of CANDIDATES) {
@@ -59,6 +65,11 @@ async function findDeno() {
 // Without a listener, Node.js opens its own debugger.
 process.on("SIGUSR1", () => {});
 
+// The kernel discards a signal that PID 1 doesn't handle. Finding Deno can take a while, so handle them meanwhile.
+const earlySignals = process.pid === 1 ? ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] : [];
+const exitEarly = (signal) => process.exit(exitCodeOf(signal));
+for (const signal of earlySignals) process.on(signal, exitEarly);
+
 if (!existsSync(PROGRAM)) {
   fail(
     "npm did not build this package: reinstall it with --ignore-scripts=false, or install a release's .tgz file",
@@ -72,8 +83,11 @@ const child = spawn(await findDeno(), args, { stdio: "inherit", detached: !IS_WI
 for (const [received, sent] of Object.entries(FORWARDED)) {
   process.on(received, () => IS_WINDOWS || child.kill(sent));
 }
+for (const signal of earlySignals) process.off(signal, exitEarly);
 child.on("exit", (code, signal) => {
   if (signal === null) process.exit(code);
+  // This process survives the signal if it is PID 1.
+  process.exitCode = exitCodeOf(signal);
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);
 });
