@@ -23,6 +23,12 @@ const REFUSED = [
   [`sed -i 's/^release/Anna Smith/' signers; ${ROLL}`, /line 1 of .* has a space in the name/],
   [`sed -i 's/^release/anna, bob/' signers; ${ROLL}`, /line 1 of .* has a space after a comma/],
   [`sed -i 's/ / namespaces=shop@serf /' signers; ${ROLL}`, /line 1 of .* needs double quotes/],
+  [`iconv -t UTF-16 signers >wide; mv wide signers; ${ROLL}`, /line 1 of .* is encoded as UTF-16/],
+  [
+    `{ echo "b $(cat other.pub)"; iconv -t UTF-16LE signers; } >both; mv both signers; ${ROLL}`,
+    /line 2 of .* UTF-16/,
+  ],
+  [`sed -i 's/ /\u00a0/' signers; ${ROLL}`, /line 1 of .* has a no-break space/],
   [`list app .env; truncate -s -1 serf.sig; sign; ${ROLL}`, /does not end with a newline/],
   [`sed -i 's/$/\\r/' serf.sig; ${ROLL}`, /converted to CRLF/],
   [`sed -i '2d; s/$/\\r/' serf.sig; ${ROLL}`, /serf\.sig was changed after it was signed/],
@@ -56,6 +62,7 @@ const ACCEPTED = [
   "echo v2 | sha256sum - app .env >serf.sig; sign; roll -keep-files -file=serf.sig shop v2",
   `sed -i '1{h; s/release/blog namespaces="blog@serf"/p; g}' signers; ${ROLL}`,
   `printf '# keys\\r\\nnonsense\\r\\n  "release,ci" %s\\r\\n' "$(cut -d ' ' -f 1,2 key.pub)" >signers; ${ROLL}`,
+  `sed -i 's/$/ my\u00a0laptop/' signers; ${ROLL}`,
   `ssh-keygen -q -s key -I id -n release other.pub; echo "rel* cert-authority $(cat key.pub)" >signers
   list app .env; sign other-cert.pub; ${ROLL}`,
 ];

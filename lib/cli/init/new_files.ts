@@ -74,7 +74,7 @@ export class NewFiles {
     const entries = files.stat(directory) === undefined ? [] : files.listDirectory(directory);
     const listed = [...entries, { name: config.split(/[/\\]/).at(-1)!, isDirectory: false }];
     return {
-      readText: (path) => textOf(path) ?? files.readText(path),
+      readText: (path, encoding) => textOf(path) ?? files.readText(path, encoding),
       stat: (path) =>
         isNew(path) ? { isDirectory: path === directory, isWorldReadable: false } : files.stat(path),
       listDirectory: () => listed.sort((a, b) => compareBytewise(a.name, b.name)),

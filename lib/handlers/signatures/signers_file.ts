@@ -9,6 +9,11 @@ import { SignatureError } from "./signature_error.ts";
 
 const PRINCIPALS = /^(?:"([^"]*)"|(\S+))/;
 const KEY = /\s(?:ssh|ecdsa|sk|rsa)-\S+\s+(AAAA[A-Za-z0-9+/=]+)/;
+const QUOTED = /"(?:\\"|[^"])*"/g;
+/** What `ssh-keygen` takes for the principals: everything up to ASCII whitespace or a closing quote. */
+const FIRST_FIELD = /^[ \t]*[^ \t"]*(?:"[^"]*")?/;
+/** A space that is not ASCII, such as the no-break space in text that was copied from a web page. */
+const SPECIAL_SPACE = /(?! )\p{Zs}/u;
 const FORMAT_ADVICE = "Write each line as: NAME ssh-ed25519 AAAA...";
 /** An option whose quoted value has been emptied. */
 const OPTION = /^(?:cert-authority|(?:namespaces|valid-after|valid-before)="")$/i;
@@ -40,8 +45,8 @@ export function readSignersFile(path: string, files: Pick<Files, "readText">): S
     const found = KEY.exec(line);
     const key = found && attempt(() => atob(found[1]!));
     const problem = key
-      ? findOptionsProblem(names, line.slice(names.length, found.index).trim())
-      : `is malformed. ${FORMAT_ADVICE}`;
+      ? findOptionsProblem(names, line.slice(names.length, found.index).trim()) ?? findSpecialSpace(text)
+      : describeMalformed(line);
     const mistake = problem && `${place} ${problem}`;
     if (key) entries.push({ principals: (quoted ?? bare!).split(","), key, mistake });
     warning ??= mistake;
@@ -50,9 +55,29 @@ export function readSignersFile(path: string, files: Pick<Files, "readText">): S
   throw new SignatureError(warning ?? `the signers file ${path} lists no keys. ${FORMAT_ADVICE}`);
 }
 
+function describeMalformed(line: string): string {
+  // In UTF-16, which Windows PowerShell writes, every ASCII character has a zero byte next to it.
+  const isUtf16 = line.split("\0").length > 2;
+  return isUtf16 ? "is encoded as UTF-16. Save the file as UTF-8" : `is malformed. ${FORMAT_ADVICE}`;
+}
+
+/**
+ * `ssh-keygen` separates fields only at ASCII whitespace. It therefore accepts a special space only within the first
+ * field, a quoted value or the key's comment.
+ * @param line an untrimmed line that has a key.
+ */
+function findSpecialSpace(line: string): string | undefined {
+  const key = KEY.exec(line)!;
+  const first = FIRST_FIELD.exec(line)![0];
+  const start = first.trim() === "" ? 0 : Math.min(first.length, key.index);
+  const fields = line.slice(start, key.index + key[0].length + 1).replace(QUOTED, "");
+  if (!SPECIAL_SPACE.test(fields)) return undefined;
+  return "has a no-break space or another special space. Replace it with an ordinary space";
+}
+
 /** @param text everything between the names and the key. `ssh-keygen` parses all of it as options. */
 function findOptionsProblem(names: string, text: string): string | undefined {
-  const options = text.replace(/"(?:\\"|[^"])*"/g, '""').split(",").filter((option) => option !== "");
+  const options = text.replace(QUOTED, '""').split(",").filter((option) => option !== "");
   const wrong = options.find((option) => !OPTION.test(option));
   if (wrong === undefined) return undefined;
   if (names.endsWith(",")) return "has a space after a comma. Write several names as: anna,bob";
@@ -82,7 +107,7 @@ export function entriesFor(signature: string, { entries }: SignersFile): Entry[]
 
 function readText(path: string, files: Pick<Files, "readText">): string {
   try {
-    return files.readText(path);
+    return files.readText(path, "utf-8");
   } catch (error) {
     throw new SignatureError(
       `the signers file is unreadable: ${

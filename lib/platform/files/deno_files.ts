@@ -32,7 +32,7 @@ export class DenoFiles implements Files {
     this.#refusesPipes = true;
   }
 
-  readText(path: string): string {
+  readText(path: string, encoding?: "utf-8"): string {
     let bytes: Uint8Array | undefined;
     try {
       if (this.#refusesPipes) refusePipe(fromStartDirectory(path));
@@ -42,7 +42,7 @@ export class DenoFiles implements Files {
       throw pathError(operation, path, readFault(fromStartDirectory(path)) ?? error);
     }
     if (bytes === undefined) throw new Error(`${path} is too long: the limit is ${TEXT_MIB_MAX} MiB`);
-    return decodeFileText(bytes);
+    return encoding === undefined ? decodeFileText(bytes) : new TextDecoder(encoding).decode(bytes);
   }
 
   listDirectory(path: string): { name: string; isDirectory: boolean }[] {

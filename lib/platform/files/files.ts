@@ -49,10 +49,11 @@ export interface Files {
   /**
    * Reads a whole file. If the file is a pipe, this method blocks until the writer has closed the pipe. After a call of
    * {@linkcode refusePipes}, it throws an error instead.
+   * @param encoding `utf-8` for a file that another program reads too. By default, a byte order mark can select UTF-16.
    * @throws {Error} with Go's text: `open PATH: no such file or directory`. For a file that is too long:
    *   `PATH is too long: the limit is 8 MiB`.
    */
-  readText(path: string): string;
+  readText(path: string, encoding?: "utf-8"): string;
   /** Makes {@linkcode readText} throw an error for pipes and devices: `open PATH: not a regular file`. */
   refusePipes(): void;
   /** The entries, sorted by the bytes of their names. @throws {Error} like {@linkcode readText}. */
