@@ -19,7 +19,8 @@ import {
 } from "../../support/config_error.ts";
 import { readConfigPaths } from "./config_file.ts";
 import { type ConfigValues, DEFAULTS, mergeLayers, OPTION_ENTRIES } from "./config_layer.ts";
-import { findHandlerMistake, parseEventHandler } from "./handler_spec.ts";
+import { findHandlerMistake } from "./handler_mistakes.ts";
+import { parseEventHandler } from "./handler_spec.ts";
 import { checkSigners } from "./signers_check.ts";
 import { resolveLiveOptions } from "./live_options.ts";
 import { readableSecretText, readSecrets } from "./secrets.ts";

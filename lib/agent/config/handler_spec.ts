@@ -213,50 +213,6 @@ function parseString(spec: string): EventHandler {
   throw new UnknownEventError(`${INVALID_SCRIPT}: Event '${bad}' invoking '${script}'`);
 }
 
-/**
- * Checks for a handler that is valid but probably not what the user intended.
- * @returns a warning, or undefined if the handler looks fine.
- */
-export function findHandlerMistake(spec: HandlerSpec): string | undefined {
-  if (typeof spec !== "string") return findObjectMistake(parseObject(spec));
-  if (spec.trim() === "") return "an empty event handler has no effect";
-  const split = spec.indexOf("=");
-  const filters = spec.slice(0, Math.max(0, split));
-  const words = /^(\S+)\s+(.+)$/s.exec(spec.trim());
-  if (split < 0 && words !== null && parseEventFilters(words[1]!) !== undefined) {
-    return `'${spec}' has no equals sign after the filter. Write ${words[1]}=${words[2]}`;
-  }
-  if (split < 0 && spec !== "*" && parseEventFilters(spec) !== undefined) {
-    return `'${spec}' looks like a filter without a command. Write ${spec}=COMMAND`;
-  }
-  if (split >= 0 && spec.slice(split + 1).trim() === "") {
-    return `'${spec}' has no command after the equals sign`;
-  }
-  // Event names may contain spaces, but some spaces are probably mistakes. For example, a space before a path or flag
-  // suggests that part of the command ended up in the filter.
-  if (/\s(?:,|$|-|\S*\/)|(?:^|[,:])\s/.test(filters)) {
-    return `the filter '${filters}' has a space, so it matches only events with a space in their name`;
-  }
-  return findListInName(parseEventFilters(filters) ?? []);
-}
-
-/** Detects a list of events that would be misread as a single name, such as `user:deploy,stop` or `user:a;user:b`. */
-function findListInName(filters: readonly EventFilter[]): string | undefined {
-  const list = filters.find(({ name }) => /[,|]|[\s;](?:user:|query:|member-)/.test(name));
-  return list &&
-    `'${list.name}' is treated as a single event name. To list several events, write user:a,user:b without spaces`;
-}
-
-/** Detects likely mistakes: an empty command, or an event or tag with leading or trailing whitespace. */
-function findObjectMistake({ script, filters, tags }: EventHandler): string | undefined {
-  if (script.trim() === "") return "an empty event handler has no effect";
-  const words = [...filters.map(({ name }) => name), ...[...tags].flat()];
-  const word = words.find((each) => each !== each.trim());
-  return word === undefined
-    ? findListInName(filters)
-    : `the handler's event or tag '${word}' begins or ends with a space. Remove the space`;
-}
-
 function parseObject(spec: JsonObject): EventHandler {
   const { command } = spec;
   const prefix = `${INVALID_HANDLER}${typeof command === "string" ? ` '${command}'` : ""}`;

@@ -1,10 +1,7 @@
 /** For strings, the error texts are the same as in HashiCorp's agent 0.9.4. That agent does not support objects. */
 import { deepEqual, equal, throws } from "../../../support/assert.ts";
-import {
-  findHandlerMistake,
-  type HandlerSpec,
-  parseEventHandler,
-} from "../../../../lib/agent/config/handler_spec.ts";
+import { type HandlerSpec, parseEventHandler } from "../../../../lib/agent/config/handler_spec.ts";
+import { findHandlerMistake } from "../../../../lib/agent/config/handler_mistakes.ts";
 import type { JsonObject } from "../../../../lib/base/go_json.ts";
 
 Deno.test("parseEventHandler() splits at the first =; without an = the script runs at every event", () => {
@@ -144,6 +141,42 @@ Deno.test("findHandlerMistake() reports a list of events that would be read as a
     equal(findHandlerMistake({ command: "x", events: [`user:${name}`] }), text(name));
     equal(findHandlerMistake(`user:${name}=x`), text(name));
   }
+});
+
+Deno.test("findHandlerMistake() reports a wildcard in a name, which matches only itself", () => {
+  for (const [filter, kind] of [["user:*", "user"], ["query:dep*", "query"], ["user:*-web", "user"]]) {
+    const text = `'${filter}' matches only that exact name, because names have no wildcards. ` +
+      `List each name, or write '${kind}' to match all names`;
+    equal(findHandlerMistake(`member-join,${filter}=x`), text);
+    equal(findHandlerMistake({ command: "x", events: ["member-join", filter] }), text);
+  }
+  for (const spec of ["*", "*=x", "*,user=x", "user=rm /tmp/*", "ls *", { command: "ls *", events: ["*"] }]) {
+    equal(findHandlerMistake(spec), undefined);
+  }
+});
+
+Deno.test("findHandlerMistake() suggests where to put the equals sign only if that is clear", () => {
+  for (
+    const spec of [
+      "user:deploy:cat >>ran",
+      "user:deploy:./x.sh",
+      "user:deploy: cat",
+      "user:deploy : cat",
+      "user:deploy -> cat",
+      "user:deploy;cat x",
+      "user:deploy/opt/x.sh now",
+      "user:a user:b cat",
+    ]
+  ) {
+    equal(
+      findHandlerMistake(spec),
+      `'${spec}' has no equals sign after the filter. Write it as FILTER=COMMAND`,
+    );
+  }
+  equal(
+    findHandlerMistake("user:app.v-2 cat >>ran"),
+    "'user:app.v-2 cat >>ran' has no equals sign after the filter. Write user:app.v-2=cat >>ran",
+  );
 });
 
 Deno.test("a handler with 'files' must list only named user events, and cannot set 'once'", () => {
