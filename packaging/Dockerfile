@@ -1,9 +1,10 @@
 # Images for x86-64 and ARM64. docs/containers.md shows how to build and run them.
 FROM debian:12-slim AS collect
 COPY dist/serf /files/usr/local/bin/
+COPY LICENSE packaging/THIRD_PARTY_LICENSES* /files/usr/share/doc/serf/
 RUN ldd /files/usr/local/bin/serf | grep -o '/[^ ]*' | xargs cp --parents --dereference --target-directory=/files
 
-# Only the executable and the libraries that it loads, for images without glibc. See docs/containers.md.
+# Only the executable, its licenses and the libraries that it loads, for images without glibc. See docs/containers.md.
 FROM scratch AS files
 COPY --from=collect /files /
 

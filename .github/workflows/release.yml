@@ -39,8 +39,27 @@ jobs:
           path: notes.md
   full:
     uses: ./.github/workflows/nightly.yml
+  notices:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - uses: denoland/setup-deno@v2
+        with:
+          deno-version: ${{ vars.RELEASE_DENO_VERSION || '2.9.6' }}
+      - run: cargo install --locked --features cli cargo-about@0.9.3
+      - name: Collect the license texts of the runtime
+        run: deno task notices --crate-version="$CRATE_VERSION"
+        env:
+          # Set this variable only while the crate of that Deno version is not published.
+          CRATE_VERSION: ${{ vars.NOTICES_CRATE_VERSION }}
+      - uses: actions/upload-artifact@v7
+        with:
+          name: notices
+          path: packaging/THIRD_PARTY_LICENSES.runtime
+          if-no-files-found: error
   build:
-    needs: notes
+    needs: [notes, notices]
     strategy:
       fail-fast: false
       matrix:
@@ -68,10 +87,13 @@ jobs:
           deno-version: ${{ vars.RELEASE_DENO_VERSION || '2.9.6' }}
       - if: runner.os == 'Linux'
         run: sudo apt-get update -qq && sudo apt-get install -y rpm
-      - run: deno run --allow-all scripts/build/fetch_licenses.ts
+      - uses: actions/download-artifact@v8
+        with:
+          name: notices
+          path: packaging
       # This step skips the static archives, which come from the job `static`.
       - name: Build, pack
-        run: deno task release --no-fallback "$TARGET"
+        run: deno task release --no-fallback --require-notices "$TARGET"
       - name: Test the engine
         run: >
           deno test --no-check --quiet --parallel --allow-all --ignore='tests/**/*_long_test.ts'
@@ -106,6 +128,8 @@ jobs:
           cp "dist/targets/$TARGET/serf" dist/serf
           docker build --file=packaging/Dockerfile --tag="serf:$architecture" .
           docker run --rm "serf:$architecture" version
+          docker run --rm --entrypoint=cat "serf:$architecture" /usr/share/doc/serf/THIRD_PARTY_LICENSES.runtime |
+            cmp - packaging/THIRD_PARTY_LICENSES.runtime
           docker save "serf:$architecture" | gzip >"dist/release/serf_${VERSION}_image_$architecture.tar.gz"
       - uses: actions/upload-artifact@v7
         with:
@@ -120,6 +144,7 @@ jobs:
             dist/release/*.tgz
           if-no-files-found: error
   static:
+    needs: notices
     strategy:
       fail-fast: false
       matrix:
@@ -137,7 +162,10 @@ jobs:
       - uses: denoland/setup-deno@v2
         with:
           deno-version: ${{ vars.RELEASE_DENO_VERSION || '2.9.6' }}
-      - run: deno run --allow-all scripts/build/fetch_licenses.ts
+      - uses: actions/download-artifact@v8
+        with:
+          name: notices
+          path: packaging
       - name: Build and pack with Debian 12's glibc
         run: |
           docker run --rm --volume="$PWD:/serf" --workdir=/serf --volume="$(command -v deno):/usr/bin/deno:ro" \
@@ -160,7 +188,7 @@ jobs:
           if-no-files-found: error
   publish:
     if: github.event_name == 'push'
-    needs: [notes, full, build, static]
+    needs: [notes, full, notices, build, static]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -172,7 +200,7 @@ jobs:
         with:
           path: files
           merge-multiple: true
-      - run: mv files/notes.md . && cd files && sha256sum -- * >SHA256SUMS
+      - run: mv files/notes.md . && rm files/THIRD_PARTY_LICENSES.runtime && cd files && sha256sum -- * >SHA256SUMS
       # Most of GitHub's plans have attestations only for public repositories.
       - uses: actions/attest-build-provenance@v4
         if: github.event.repository.visibility == 'public'

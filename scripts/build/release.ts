@@ -4,10 +4,13 @@
  * licenses, README and changelog.
  *
  * ```
- * deno task release [--no-fallback] [TARGET...]
+ * deno task release [--no-fallback] [--require-notices] [TARGET...]
  * ```
  * If Deno's runtime for a target cannot be downloaded, the target is reported and left out. If no runtime can be
  * downloaded, Linux x64 is built with the fallback runtime of `scripts/build/build.ts`, unless `--no-fallback` forbids it.
+ *
+ * Incomplete license notices cause a warning, or an error with `--require-notices`. That option implies `--no-fallback`,
+ * because the notices don't cover the fallback runtime.
  *
  * Each Linux target also gets a static archive, which needs Debian 12's C compiler. If that archive cannot be built, it
  * is skipped with a note, and the exit code stays the same.
@@ -21,6 +24,7 @@ import { STATIC_TARGETS } from "./executable/static/architectures.ts";
 import { packageName, packDebian } from "./debian_package.ts";
 import { generatedDocs } from "./docs/generated_docs.ts";
 import { installScript, releaseUrl } from "./install_script.ts";
+import { findNoticesGap, requireNotices } from "./notices/notices_file.ts";
 import { archiveNames, packRelease, packXz, readReleaseFiles, sumsOf } from "./release_archive.ts";
 import { ROOT } from "../support/root.ts";
 import { packRpm, rpmName } from "./rpm_package.ts";
@@ -30,6 +34,7 @@ import { executableFor, EXIT_UNREACHABLE, TARGETS } from "./targets.ts";
 const BINARIES = `${ROOT}/dist/targets`;
 const RELEASES = `${ROOT}/dist/release`;
 const NPM_FILES = `${ROOT}/dist/npm`;
+const OPTIONS = ["--no-fallback", "--require-notices"];
 
 /**
  * Builds the executable for one target, and packs it.
@@ -113,11 +118,12 @@ async function staleDocs(): Promise<string[]> {
 
 /** @returns true if all archives were created. */
 async function main(args: readonly string[]): Promise<boolean> {
-  const named = args.filter((arg) => arg !== "--no-fallback");
+  const named = args.filter((arg) => !OPTIONS.includes(arg));
   const unknown = named.filter((target) => !TARGETS.includes(target));
   if (unknown.length > 0) {
     throw new BuildError(`unknown target ${unknown.join(", ")}. Use one of: ${TARGETS.join(", ")}`);
   }
+  if (args.includes("--require-notices")) requireNotices(ROOT);
   const stale = await staleDocs();
   if (stale.length > 0) {
     throw new BuildError(`generated files are out of date: ${stale.join(", ")}. Run 'deno task docs'`);
@@ -128,7 +134,7 @@ async function main(args: readonly string[]): Promise<boolean> {
     await rm(directory, { recursive: true, force: true });
   }
   const targets = named.length > 0 ? named : TARGETS;
-  const archives = await releaseAll(targets, !args.includes("--no-fallback"));
+  const archives = await releaseAll(targets, !OPTIONS.some((option) => args.includes(option)));
   const leftOut = targets.filter((target) => !archives.has(archiveNames(RELEASE, target)[0]));
   // The release workflow runs this script once per target, on different systems. Add these two files only for the first
   // target.
@@ -141,6 +147,8 @@ async function main(args: readonly string[]): Promise<boolean> {
   for (const target of leftOut) {
     console.error(`${target}: skipped, because Deno's runtime for this target could not be downloaded`);
   }
+  const gap = findNoticesGap(ROOT, Deno.version.deno);
+  if (gap !== undefined) console.error(`warning: ${gap}, and build again before you publish these files`);
   return leftOut.length === 0;
 }
 

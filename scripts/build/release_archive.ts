@@ -1,10 +1,10 @@
 /** Reads the files of a release for one target, and packs them into archives: zip for all, and `tar.gz` for Unix. */
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { gzipSync } from "node:zlib";
 import { type Zippable, zipSync } from "fflate";
 import { BuildError, run } from "./executable/run.ts";
+import { NOTICES, readNotices } from "./notices/notices_file.ts";
 import { executableFor } from "./targets.ts";
 
 /** The files from the project root that go into every archive. */
@@ -26,10 +26,6 @@ const LINUX_PACKAGING = [
   "serf.service.d/10-strict.conf",
   "serf.service.d/20-handlers.conf",
 ];
-
-export const NOTICES = "packaging/THIRD_PARTY_LICENSES";
-/** Exists only after fetch_licenses.ts has run. */
-export const FETCHED_LICENSES = `${NOTICES}.fetched`;
 
 /** The OS and architecture names used in archive names. They match HashiCorp's. */
 const SYSTEMS: readonly (readonly [inTarget: string, word: string])[] = [
@@ -86,20 +82,15 @@ export async function readReleaseFiles(
     { path: executableFor(target), bytes: await Deno.readFile(binary), mode: 0o755 },
     ...await Promise.all([
       ...read(root, [...FILES, ...pages.sort()]),
-      readNotices(root),
+      noticesFile(root),
       ...read(`${root}/packaging`, packaging),
     ]),
     ...target.includes("linux") ? [await readTemplateUnit(root)] : [],
   ];
 }
 
-/** Reads the third-party notices, followed by any downloaded license texts. */
-export async function readNotices(root: string): Promise<ReleaseFile> {
-  let text = await Deno.readTextFile(`${root}/${NOTICES}`);
-  if (existsSync(`${root}/${FETCHED_LICENSES}`)) {
-    text += await Deno.readTextFile(`${root}/${FETCHED_LICENSES}`);
-  }
-  return { path: basename(NOTICES), bytes: new TextEncoder().encode(text), mode: 0o644 };
+export function noticesFile(root: string): ReleaseFile {
+  return { path: basename(NOTICES), bytes: new TextEncoder().encode(readNotices(root)), mode: 0o644 };
 }
 
 /** The paths of all files in a folder and its subfolders, relative to `root`. */

@@ -6,8 +6,8 @@ import { Toolchain } from "./executable/static/toolchain.ts";
 import { fillIn } from "./package_files.ts";
 import {
   archiveNames,
+  noticesFile,
   packRelease,
-  readNotices,
   readReleaseFiles,
   type ReleaseFile,
 } from "./release_archive.ts";
@@ -92,7 +92,7 @@ export async function packRelinkFiles(root: string, target: string): Promise<Nam
     const sources = Array.from(Deno.readDirSync(directory), ({ name }) => name).sort();
     const files = [
       await relinkGuide(root, target, glibc, "README"),
-      await readNotices(root),
+      noticesFile(root),
       { path: "denort", bytes: await originalRuntime(root, target), mode: 0o755 },
       ...await Promise.all(sources.map((name) => readAs(name, `${directory}/${name}`))),
     ];

@@ -33,3 +33,14 @@ Deno.test("a manual run of the release workflow runs every job except the one th
     if (job.strategy) equal(job.strategy["fail-fast"], false);
   }
 });
+
+Deno.test("every job of the release workflow that packs the runtime gets the notices, and requires them", () => {
+  const { jobs } = parse(Deno.readTextFileSync(`${ROOT}/.github/workflows/release.yml`));
+  const denoOf = ({ steps }) => steps.find(({ uses }) => uses?.includes("setup-deno")).with["deno-version"];
+  for (const job of [jobs.build, jobs.static]) {
+    ok([job.needs].flat().includes("notices"));
+    ok(job.steps.some((step) => step.with?.name === "notices" && step.with.path === "packaging"));
+    equal(denoOf(job), denoOf(jobs.notices));
+  }
+  ok(jobs.build.steps.some(({ run }) => /task release .*--require-notices/.test(run)));
+});

@@ -1,10 +1,6 @@
-/**
- * Downloads the license texts that `packaging/THIRD_PARTY_LICENSES` links to. The release workflow runs this script, and the
- * archives, packages and container image then include the texts.
- */
-import { ROOT } from "../support/root.ts";
-import { BuildError } from "./executable/run.ts";
-import { FETCHED_LICENSES, NOTICES } from "./release_archive.ts";
+/** Downloads the license texts that `packaging/THIRD_PARTY_LICENSES` links to. */
+import { BuildError } from "../executable/run.ts";
+import { NOTICES, section } from "./notices_file.ts";
 
 const TIMEOUT_MS = 60_000;
 /** The delay before each retry. A `Retry-After` header can make a delay longer. */
@@ -47,7 +43,7 @@ export async function fetchLicenses(notices: string, waiter = REAL_WAITER): Prom
         `no license for ${name} found at ${url} (status ${response.status}). Correct the link in ${NOTICES}`,
       );
     }
-    texts += `\n${"=".repeat(78)}\n${name}\n${url}\n\n${text.trimEnd()}\n`;
+    texts += section(`${name}\n${url}`, text);
   }
   return texts;
 }
@@ -82,9 +78,4 @@ async function fetchWithRetries(url: string, waiter: Waiter): Promise<Response> 
 /** Parses a `Retry-After` header, which holds a number of seconds or a date. @returns 0 if it holds neither. */
 function retryAfterMs(header: string, nowMs: number): number {
   return /^\d+$/.test(header) ? Number(header) * 1000 : (Date.parse(header) - nowMs) || 0;
-}
-
-if (import.meta.main) {
-  const texts = await fetchLicenses(await Deno.readTextFile(`${ROOT}/${NOTICES}`));
-  await Deno.writeTextFile(`${ROOT}/${FETCHED_LICENSES}`, texts);
 }
