@@ -28,7 +28,7 @@ Deno.test("campaign: a restarted member forgets a forged member whose leave was 
   ok(runSeed(1798930331, { without }, CORPUS).checks > 100);
 });
 
-Deno.test("campaign: a member that restarts during another's move finds it when the announcement is repeated", () => {
+Deno.test("campaign: a member that restarts during another's move may report the old address as failed", () => {
   ok(runSeed(1798931556, { chaosMs: 24_685, without: ["firewall"] }, CORPUS).checks > 100);
 });
 

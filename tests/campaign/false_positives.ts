@@ -92,10 +92,15 @@ export class FalsePositiveChecker {
       const isStaying = subject?.running === true && subject.life.serf.state === "alive";
       const reported = Address.fromBytes(ip, port);
       const hasMoved = isStaying && reported !== undefined && !reported.equals(subject.address);
-      const isExcused = isStaying && this.#watched === "settled" &&
-        (this.#hasJustRestarted(subject) ||
-          hasMoved && (this.#isLostElsewhere(subject) || this.#missedMove(observer, subject, reported)));
-      if (!isStaying || isExcused) {
+      const isSettled = isStaying && this.#watched === "settled";
+      const isExcused = isSettled &&
+        (this.#hasJustRestarted(subject) || hasMoved && this.#isLostElsewhere(subject));
+      const missedMove = isSettled && !isExcused && hasMoved && this.#missedMove(observer, subject, reported);
+      // An observer that had to wait for the repeated announcement must list the new address at once.
+      if (missedMove && !this.#hasJustRestarted(observer)) {
+        this.#cluster.world.clock.arm(new Timer(() => checkListed(observer, subject)), 0);
+      }
+      if (!isStaying || isExcused || missedMove) {
         this.confirmed++;
         continue;
       }
@@ -110,18 +115,14 @@ export class FalsePositiveChecker {
 
   /**
    * True if the report is about the member's old address, and is late because the observer restarted during the move.
-   * The report is correct: the process at that address did crash. If the observer had to wait for the repeated
-   * announcement, it must also list the member at the new address at once.
+   * The report is correct: the process at that address did crash.
    */
   #missedMove(observer: SimNode<SerfLife>, member: SimNode<SerfLife>, reported: Address): boolean {
     const { clock } = this.#cluster.world;
     const restartMs = this.#restartsMs.get(observer) ?? -Infinity;
     if (!this.#addresses.get(member)!.previous?.equals(reported)) return false;
     if (restartMs - this.#restartsMs.get(member)! >= RESTART_MS) return false;
-    if (this.#hasJustRestarted(observer)) return true;
-    if (clock.nowMs() - restartMs >= RESTART_MS + REPEAT_MS) return false;
-    clock.arm(new Timer(() => checkListed(observer, member)), 0);
-    return true;
+    return clock.nowMs() - restartMs < RESTART_MS + REPEAT_MS;
   }
 
   /**

@@ -124,12 +124,8 @@ export class SnapshotChecker {
     }
   }
 
-  onForceLeave(name: string): void {
-    this.#departed.add(name);
-  }
-
-  /** Records a name that came from a hostile packet. Such packets can also announce that it has left, at any time. */
-  onForgedMember(name: string): void {
+  /** Records that someone else may announce this member's leave: an operator, or the hostile packets that forged it. */
+  expectLeave(name: string): void {
     this.#departed.add(name);
   }
 

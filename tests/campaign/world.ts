@@ -277,7 +277,7 @@ export class CampaignWorld {
   #recordForged(event: SerfEvent): void {
     if (!this.#hasInjectedNames || event.type !== "member-join") return;
     for (const { name } of event.members) {
-      if (!this.disks.has(name)) this.snapshots.onForgedMember(name);
+      if (!this.disks.has(name)) this.snapshots.expectLeave(name);
     }
   }
 

@@ -56,7 +56,7 @@ function forceLeaving(prune: boolean, meanGapMs: number): MakeFault {
         const before = caller.life.sight(name);
         world.cluster.serfChecker!.expectDeparture(name);
         if (prune) world.pruned.add(name);
-        world.snapshots.onForceLeave(name);
+        world.snapshots.expectLeave(name);
         let isCounted = false;
         const count = () => {
           if (isCounted || caller.life.sight(name) === before) return;

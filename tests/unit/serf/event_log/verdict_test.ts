@@ -108,6 +108,14 @@ Deno.test("an event from before the join is skipped, even if the first contact's
   }
 });
 
+Deno.test("an event whose Lamport time is below the floor's is skipped only if it was sent before the join", () => {
+  for (const [atMs, expected] of [[40_000, "beforeFloor"], [160_000, "afterFloor"]]) {
+    const { floor } = joined();
+    floor.onDated({ atMs, lTime: 3n });
+    equal(judge({ ...NUMBERED, atMs, lTime: 3n, slackMs: 0 }, floor), expected);
+  }
+});
+
 Deno.test("the events of an evicted log are not accepted again", () => {
   const { floor, verdicts } = joined();
   floor.onForgotten({ atMs: 150_000, lTime: 10n });
