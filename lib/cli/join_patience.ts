@@ -1,8 +1,9 @@
 /**
  * Decides how long `serf join` keeps trying. See interfaces.md 1.10.
  *
- * supervisord restarts a program that fails within its first second, and setups for HashiCorp's Serf rely on that to
- * repeat `serf join`. A long wait for the agent uses up that second, so the command must then do its own retries.
+ * Setups for HashiCorp's Serf rely on supervisord to repeat a failed `serf join`. With `autorestart=false`, it does so
+ * only within the command's first second. A long wait for the agent uses up that second, so the command must then do its
+ * own retries. By default, supervisord also restarts a command that fails later.
  */
 import { errorText } from "../base/error_text.ts";
 import type { ClientPlatform } from "../platform/platform.ts";

@@ -1,6 +1,7 @@
 /** docs/several-clusters.md on booted hosts, and these clusters after an upgrade, a reboot and a removal. */
 import { RELEASE } from "../../lib/version.ts";
 import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";
+import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
@@ -68,6 +69,11 @@ async function followRecipe(hosts: readonly BootedDebian[]): Promise<void> {
   let secret = "";
   for (const block of codeBlocks(await readDocument("docs/several-clusters.md"))) {
     const host = hosts[NAMES.indexOf(hostsOf(block)[0]!)]!;
+    if (block.text.includes("serf event -cluster=sites")) {
+      await eventually("the sites have joined", PATIENCE_MS, async () => {
+        return (await host.run("serf members -cluster=sites")).includes("cache1");
+      });
+    }
     const printed = await host.run(`echo ${quoted(secret)} | bash -euc ${quoted(block.text)}`);
     ok(
       !printed.includes("Warning") && (!block.output || prints(printed, block.output)),
@@ -76,6 +82,9 @@ async function followRecipe(hosts: readonly BootedDebian[]): Promise<void> {
     secret = /^serf\d:.*/m.exec(printed)?.[0] ?? secret;
   }
   match(await hosts[2]!.run("cat /etc/serf@sites/cluster.json"), /"profile": "wan"/);
+  await eventually("the event reaches the other site", PATIENCE_MS, async () => {
+    return (await hosts[2]!.try("grep -x 'Maintenance at noon' /var/lib/serf@sites/notices")).code === 0;
+  });
 }
 
 async function addHandlers({ web1 }: Site): Promise<void> {

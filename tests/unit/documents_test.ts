@@ -1,6 +1,6 @@
 /** In the documents, links, named files and named tasks exist. In the code, cited sections of the documents exist. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { DOCUMENTS, readDocument } from "../support/documents.ts";
+import { codeBlocks, DOCUMENTS, readDocument } from "../support/documents.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 
 const texts = new Map(
@@ -37,6 +37,22 @@ Deno.test("documents: the sections that released versions name in their messages
     "upgrade.md": "[Switch from HashiCorp's Serf]",
   };
   for (const [page, text] of Object.entries(named)) ok(texts.get(`docs/${page}`)!.includes(text), page);
+});
+
+Deno.test("documents: a chapter that starts an agent on the default RPC port warns about a running agent", () => {
+  // The quickstart says how to stop the service. The other two pages send nothing to the agent.
+  const exempt = ["docs/quickstart.md", "docs/configuration.md", "docs/dashboard.md"];
+  const unwarned: string[] = [];
+  for (const [path, text] of texts) {
+    for (const chapter of exempt.includes(path) ? [] : text.split(/^(?=## )/m)) {
+      const startsAgent = codeBlocks(chapter).some(({ text }) =>
+        /^(?:\(.*)?serf agent (?!.*-rpc-addr)/m.test(text)
+      );
+      const warns = chapter.replace(/\s+/g, " ").includes("machine without a running agent");
+      if (startsAgent && !warns) unwarned.push(`${path}: ${chapter.split("\n")[0]}`);
+    }
+  }
+  deepEqual(unwarned, []);
 });
 
 Deno.test("documents: every named file and task exists", async () => {
