@@ -66,7 +66,8 @@ async function findDeno() {
 process.on("SIGUSR1", () => {});
 
 // The kernel discards a signal that PID 1 doesn't handle. Finding Deno can take a while, so handle them meanwhile.
-const earlySignals = process.pid === 1 ? ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] : [];
+// SIGHUP may mean "reload", and must not keep an agent from starting.
+const earlySignals = process.pid === 1 ? ["SIGINT", "SIGQUIT", "SIGTERM"] : [];
 const exitEarly = (signal) => process.exit(exitCodeOf(signal));
 for (const signal of earlySignals) process.on(signal, exitEarly);
 

@@ -41,3 +41,9 @@ Deno.test("e2e: a special space in a signers file gets a warning only if ssh-key
     }
     ok(counts.accepted > 20 && counts.skipped > 20, JSON.stringify(counts));
   }));
+
+Deno.test("e2e: zero bytes at the end of a signers file are not mistaken for UTF-16", () =>
+  inFolder(async (cwd) => {
+    await shell(cwd, `${SIGN}; echo "anna $(cat key.pub)" >signers; truncate -s +64 signers`);
+    match(findSignersProblem(`${cwd}/signers`, new DenoFiles())!, /^line 2 of .* is malformed/);
+  }));

@@ -19,11 +19,11 @@ const SET_UP = `
   chmod +x bin/deno`;
 
 /** @returns how the launcher ended after each signal. */
-async function endings(prefix: readonly string[], hang: "eval" | "run") {
+async function endings(prefix: readonly string[], hang: "eval" | "run", signals = Object.keys(SHELL_CODES)) {
   const endings = {};
   await inFolder(async (cwd) => {
     await shell(cwd, SET_UP);
-    for (const signal of Object.keys(SHELL_CODES)) {
+    for (const signal of signals) {
       const env = { PATH: `${cwd}/bin:${ENV.PATH}`, HANG: hang, READY: `${cwd}/${signal}` };
       const [command, ...args] = [...prefix, "env", "--default-signal", "node", "packaging/npm/serf.js"];
       const child = new Deno.Command(command, { args, cwd, env }).spawn();
@@ -34,6 +34,8 @@ async function endings(prefix: readonly string[], hang: "eval" | "run") {
       await eventually("the launcher handles signals", PATIENCE_MS, () => {
         return signalsIn(Deno.readTextFileSync(`/proc/${pid}/status`), "SigCgt").includes("SIGQUIT");
       });
+      // An early SIGHUP must not stop PID 1, because it may mean "reload".
+      if (hang === "eval") Deno.kill(pid, "SIGHUP");
       Deno.kill(pid, signal);
       const status = await child.status;
       clearTimeout(limit);
@@ -57,6 +59,7 @@ Deno.test(
 Deno.test(
   needing(NAMESPACES, "as PID 1, npm's launcher exits with 128 + N while it looks for Deno"),
   async () => {
-    deepEqual(await endings(PID_ONE, "eval"), SHELL_CODES);
+    const { SIGHUP: _, ...codes } = SHELL_CODES;
+    deepEqual(await endings(PID_ONE, "eval", Object.keys(codes)), codes);
   },
 );

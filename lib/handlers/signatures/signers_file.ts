@@ -57,7 +57,7 @@ export function readSignersFile(path: string, files: Pick<Files, "readText">): S
 
 function describeMalformed(line: string): string {
   // In UTF-16, which Windows PowerShell writes, every ASCII character has a zero byte next to it.
-  const isUtf16 = line.split("\0").length > 2;
+  const isUtf16 = /(?:[ -~]\0){2}/.test(line);
   return isUtf16 ? "is encoded as UTF-16. Save the file as UTF-8" : `is malformed. ${FORMAT_ADVICE}`;
 }
 
