@@ -295,11 +295,14 @@ Deno.test("event log: after a leave without rejoin_after_leave, a member skips t
   send(a!, "away", 5);
   cluster.runFor(2_000);
   b!.start();
+  const causes: string[] = [];
+  b!.life.serf.events.onSkipped = (cause) => causes.push(cause);
   b!.life.serf.join([a!.address], true, () => {});
   cluster.runFor(100);
   send(a!, "after");
   cluster.runFor(40_000);
   deepEqual([heard(b!), b!.life.serf.events.missed.size], [["after0"], 0]);
+  deepEqual([causes, b!.logger.count(/since this node left the cluster are skipped/)], [["left"], 1]);
 });
 
 Deno.test("event log: a cluster gets the last 512 events that a new member sent while it was alone", () => {

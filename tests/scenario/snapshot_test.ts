@@ -29,6 +29,24 @@ Deno.test("serf: snapshot: a node that crashes and restarts rejoins its cluster 
   equal(logged(4, "Re-joined to previously known node"), 1);
 });
 
+Deno.test("serf: snapshot: a restarted node forgets a member that left while the node was down", () => {
+  const { cluster, disks } = snapshotCluster(1, 4);
+  cluster.form();
+  cluster.runFor(2000);
+  const [node, leaver] = [cluster.node(1), cluster.node(2)];
+  const lastLine = () => new TextDecoder().decode(disks[1]!.content).match(/^(?:not-)?alive: n2\b/gm)?.at(-1);
+  equal(lastLine(), "alive: n2");
+  node.crash();
+  cluster.leave(leaver);
+  cluster.runFor(10_000);
+  leaver.shutdown();
+  // By now, the leave is no longer gossiped.
+  cluster.runFor(120_000);
+  node.start();
+  cluster.runFor(5000);
+  ok(lastLine() !== "alive: n2");
+});
+
 Deno.test("serf: snapshot: after a full outage the nodes rejoin by themselves, whatever order they start in", () => {
   const { cluster } = snapshotCluster(2, 8);
   cluster.form();

@@ -1,7 +1,7 @@
 /** What a member delivers when its store of events reaches a limit. */
 import { LOGS_MAX } from "../../../../lib/serf/event_log/log_store.ts";
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
-import { batchedEvent, eventLogFixture } from "../../../support/fakes/serf_parts.ts";
+import { batchedEvent, eventLogFixture, logIdOf } from "../../../support/fakes/serf_parts.ts";
 
 Deno.test("after a log is evicted, a fetched copy of its event is not delivered again", () => {
   const f = eventLogFixture(["a", "b"]);
@@ -9,10 +9,11 @@ Deno.test("after a log is evicted, a fetched copy of its event is not delivered 
   // These events also push "a1" out of the buffer of recent events, which would otherwise recognize the copy.
   f.clock.runFor(60_000);
   f.receiveEvents("b", ...Array.from({ length: 600 }, (_, i) => i + 1));
-  for (let i = 0; f.eventLog.sizes.logs > i + 1 && i < 2 * LOGS_MAX; i++) {
+  equal(f.eventLog.senderOf(logIdOf("a")), "a");
+  for (let i = 0; f.eventLog.senderOf(logIdOf("a")) === "a"; i++) {
+    ok(i < 2 * LOGS_MAX, "the idlest log is evicted");
     f.receive({ events: [batchedEvent(`sender ${i} #`, 1)] });
   }
-  ok(f.eventLog.sizes.logs < LOGS_MAX, "logs were evicted");
   f.clock.runFor(1_000);
   f.receive({ from: "b", events: [{ ...batchedEvent("a", 1), ageMs: 61_000 }] });
   f.clock.runFor(10_000);
