@@ -1,11 +1,11 @@
 /** Downloads the `deno` crate and its dependencies, and lets cargo-about identify their licenses. Compiles nothing. */
 import { BuildError, output, run } from "../executable/run.ts";
 import { TARGETS } from "../targets.ts";
+import { download } from "./download.ts";
 import { REVIEW_ADVICE, REVIEWED_LICENSES } from "./reviewed_licenses.ts";
 
 const INSTALL_CARGO_ABOUT = "cargo install --locked --features cli cargo-about@0.9.3";
 const CRATES_URL = "https://static.crates.io/crates";
-const TIMEOUT_MS = 120_000;
 
 export interface Crate {
   readonly name: string;
@@ -51,7 +51,7 @@ export function sourceUrl(name: string, version: string, base = CRATES_URL): str
  */
 export async function downloadDenoCrate(version: string, base?: string): Promise<Uint8Array> {
   const url = sourceUrl("deno", version, base);
-  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  const response = await download(url);
   const bytes = await response.bytes();
   if (response.ok) return bytes;
   // The registry's storage answers 403 for a file that doesn't exist.

@@ -1,8 +1,8 @@
 /** Downloads the license texts that `packaging/THIRD_PARTY_LICENSES` links to. */
 import { BuildError } from "../executable/run.ts";
+import { download } from "./download.ts";
 import { NOTICES, section } from "./notices_file.ts";
 
-const TIMEOUT_MS = 60_000;
 /** The delay before each retry. A `Retry-After` header can make a delay longer. */
 const RETRY_DELAYS_MS = [5_000, 10_000, 20_000, 40_000];
 /** If `Retry-After` asks for a longer delay than this, the download fails at once. */
@@ -54,7 +54,7 @@ export async function fetchLicenses(notices: string, waiter = REAL_WAITER): Prom
  */
 async function fetchWithRetries(url: string, waiter: Waiter): Promise<Response> {
   for (let attempt = 1;; attempt++) {
-    const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const response = await download(url);
     if (response.status !== 429 && response.status < 500) return response;
     await response.body?.cancel();
     const failure = `could not download ${url} (status ${response.status})`;

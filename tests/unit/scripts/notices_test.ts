@@ -109,6 +109,8 @@ Deno.test("if the deno crate is not published, the error names the override", as
     await rejects(download(status), /not published\. .*--crate-version.*NOTICES_CRATE_VERSION/);
   }
   await rejects(download(503), /Try again later$/);
+  await server.shutdown();
+  await rejects(download(200), /could not connect to download http:\S+\.crate\. Check the network/);
 });
 
 Deno.test("notices are fit for a release only if they are complete, and for the same runtime", () =>
