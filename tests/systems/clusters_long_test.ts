@@ -227,7 +227,8 @@ async function removes({ lb, web1, cache1 }: Site): Promise<void> {
   await web1.run("echo sudo dpkg --remove serf >/etc/work; serf event -cluster=cache work");
   await lb.untilSucceeds("serf members -status=left | grep web1");
   await cache1.untilSucceeds("serf members -cluster=cache -status=left | grep web1");
-  await cache1.run("dpkg --purge serf");
+  // A purge keeps the files that handlers wrote.
+  await cache1.run("rm /var/lib/serf@sites/notices; dpkg --purge serf");
   await lb.untilSucceeds("serf members -cluster=sites -status=left | grep cache1");
   equal(await cache1.run("find /var/lib /etc/systemd -name 'serf*'; ps -o args= -C serf || true"), "");
 }
