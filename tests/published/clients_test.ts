@@ -33,7 +33,7 @@ const python = (file: string) => [`${PUBLISHED}/env/bin/python`, `${import.meta.
 /** For each client, the command that runs its program, and the calls that the program omits. */
 const CLIENTS = {
   "node-serf": { command: node("node_serf.cjs"), omits: [] },
-  "serf-rpc": { command: node("serf_rpc.cjs"), omits: ["query", "own response"] },
+  "serf-rpc": { command: node("serf_rpc.cjs"), omits: ["query", "received query", "own response"] },
   "serfclient": {
     command: python("with_serfclient.py"),
     omits: ["members with an empty body", "tags", "query", "received query", "own response", "keys"],

@@ -1,7 +1,6 @@
 // Uses the npm package serf-rpc, and prints what it gets. clients_test.ts describes the agents and checks the output.
 //
-// The package keeps only the last record of each read, so it loses query results with HashiCorp's agent too. This
-// program therefore sends and answers a query, but doesn't read its results.
+// The package keeps only the last record of each read, so queries fail with HashiCorp's agent too.
 const { once } = require("node:events");
 const { argv, exit } = require("node:process");
 const { promisify } = require("node:util");
@@ -22,7 +21,7 @@ async function main() {
   print("wrong token", await call("auth", { AuthKey: "wrong" }).catch((error) => error.message));
   await call("auth", { AuthKey: token });
   await membersAndTags();
-  await eventsAndQueries();
+  await events();
   await keys();
   exit(); // The package cannot close its connection.
 }
@@ -38,19 +37,13 @@ async function membersAndTags() {
   print("name", (await call("stats")).agent.name);
 }
 
-async function eventsAndQueries() {
-  const { Seq } = await call("stream", { Type: "user:deploy,query:ping" });
+async function events() {
+  const { Seq } = await call("stream", { Type: "user:deploy" });
   const [[event]] = await Promise.all([
     once(serf.events, String(Seq)),
     call("event", { Name: "deploy", Payload: "v1", Coalesce: false }),
   ]);
   print("event", `${event.Name} ${event.Payload}`);
-  const [[query]] = await Promise.all([
-    once(serf.events, String(Seq)),
-    call("query", { Name: "ping", FilterNodes: ["a"], Timeout: 60e9 }),
-  ]);
-  print("received query", query.Name);
-  await call("respond", { ID: query.ID, Payload: "pong" });
   await call("stop", { Stop: Seq });
 }
 
