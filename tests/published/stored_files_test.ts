@@ -42,7 +42,10 @@ async function switches(first: string, second: string) {
 }
 
 testPublished(
-  "stored files: this agent opens those of HashiCorp's",
+  "stored files: our agent opens HashiCorp's files",
   ({ ours, latest }) => switches(latest, ours),
 );
-testPublished("stored files: HashiCorp's agent opens ours", ({ ours, latest }) => switches(ours, latest));
+testPublished(
+  "stored files: HashiCorp's agent opens our files",
+  ({ ours, latest }) => switches(ours, latest),
+);

@@ -18,7 +18,7 @@ const KEYS = [
   "AAECAwQFBgcICQoLDA0ODxAREhMUFRYX",
   "Hx4dHBsaGRgXFhUUExIREA8ODQwLCgkIBwYFBAMCAQA=",
 ];
-/** The agents that run throughout, and those that are stopped and restarted. A name starts with that of its program. */
+/** Node names, as PROGRAM-NUMBER. The first group runs throughout, and the second is stopped and restarted. */
 const STAYING = ["ours-1", "latest-1", "oldest-1"];
 const RESTARTING = ["ours-2", "latest-2", "oldest-2"];
 const NAMES = [...STAYING, ...RESTARTING].sort();

@@ -208,7 +208,7 @@ export const BIN_AS_TEXT: Readonly<Record<string, string>> = Object.fromEntries(
   "get-coordinate with a name as bytes",
 ].map((name) => [name, "bin is accepted for text"]));
 
-/** The differences to every version of HashiCorp's program. register.ts adds those of single versions. */
+/** The differences from all versions of HashiCorp's program. register.ts adds version-specific differences. */
 export const HASHICORP: Differences = {
   commands: [...RUNS.commands, ...EVERYWHERE, ...COMMANDS],
   starts: [...RUNS.starts, ...EVERYWHERE, ...STARTS],

@@ -23,7 +23,7 @@ const LOWERCASE: readonly Difference[] = [
 /** Since 0.10.2, HashiCorp's agent distinguishes an empty payload from none, and refuses these pings. */
 const EMPTY_PINGS = ["query of a ping with an empty payload", "query -timeout=500ms _serf_ping "];
 
-/** Debian builds 0.9.4 with newer libraries than those that 0.10.1 asks for. */
+/** Only 0.10.1 has these differences, because its pinned dependencies are older than Debian's for 0.9.4. */
 const OLD_LIBRARIES = {
   commands: [["It measures the width of a column in bytes.", /(?<=<&) {6}(?=127\.)/g, "  "] as Difference],
   // It closes the connection, as our agent does.
