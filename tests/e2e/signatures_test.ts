@@ -28,6 +28,7 @@ const REFUSED = [
     `{ echo "b $(cat other.pub)"; iconv -t UTF-16LE signers; } >both; mv both signers; ${ROLL}`,
     /line 2 of .* UTF-16/,
   ],
+  [`{ iconv -t UTF-16 signers; cat signers; } >both; mv both signers; ${ROLL}`, /line 1 of .* UTF-16/],
   [`sed -i 's/ /\u00a0/' signers; ${ROLL}`, /line 1 of .* has a no-break space/],
   [`list app .env; truncate -s -1 serf.sig; sign; ${ROLL}`, /does not end with a newline/],
   [`sed -i 's/$/\\r/' serf.sig; ${ROLL}`, /converted to CRLF/],

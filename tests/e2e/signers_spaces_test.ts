@@ -47,3 +47,28 @@ Deno.test("e2e: zero bytes at the end of a signers file are not mistaken for UTF
     await shell(cwd, `${SIGN}; echo "anna $(cat key.pub)" >signers; truncate -s +64 signers`);
     match(findSignersProblem(`${cwd}/signers`, new DenoFiles())!, /^line 2 of .* is malformed/);
   }));
+
+Deno.test("e2e: a signers file is recognized as UTF-16 whatever its first line is", () =>
+  inFolder(async (cwd) => {
+    await shell(cwd, SIGN);
+    const entry = `anna ${await Deno.readTextFile(`${cwd}/key.pub`)}`;
+    // One byte of U+4E0A is a line feed.
+    for (const start of ["\n", "\r\n", "#\n", "\u4e0a\u7530,"]) {
+      for (const encoding of ["UTF-16LE", "UTF-16BE"]) {
+        await Deno.writeTextFile(`${cwd}/text`, `\ufeff${start}${entry}`);
+        await shell(cwd, `iconv -f UTF-8 -t ${encoding} text >signers`);
+        const problem = findSignersProblem(`${cwd}/signers`, new DenoFiles());
+        match(problem!, /^line 1 of .* is encoded as UTF-16/, JSON.stringify([start, encoding]));
+      }
+    }
+    await shell(cwd, "{ echo nonsense; iconv -f UTF-8 -t UTF-16LE text; } >signers");
+    match(findSignersProblem(`${cwd}/signers`, new DenoFiles())!, /^line 1 of .* is malformed/);
+  }));
+
+Deno.test("e2e: like ssh-keygen, the agent reads a line of a signers file only up to a zero byte", () =>
+  inFolder(async (cwd) => {
+    await shell(cwd, `${SIGN}; printf 'anna %s\\0\\0' "$(cat key.pub)" >signers; ${VERIFY}`);
+    equal(findSignersProblem(`${cwd}/signers`, new DenoFiles()), undefined);
+    await shell(cwd, `printf '\\0\\0anna %s\\n' "$(cat key.pub)" >signers; ! { ${VERIFY}; }`);
+    match(findSignersProblem(`${cwd}/signers`, new DenoFiles()) ?? "", /^line 1 of .* is malformed/);
+  }));

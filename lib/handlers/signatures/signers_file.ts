@@ -14,6 +14,8 @@ const QUOTED = /"(?:\\"|[^"])*"/g;
 const FIRST_FIELD = /^[ \t]*[^ \t"]*(?:"[^"]*")?/;
 /** A space that is not ASCII, such as the no-break space in text that was copied from a web page. */
 const SPECIAL_SPACE = /(?! )\p{Zs}/u;
+/** In UTF-16, which Windows PowerShell writes, every ASCII character has a zero byte next to it. */
+const UTF16_TEXT = /(?:[ -~\r\n]\0){2}/;
 const FORMAT_ADVICE = "Write each line as: NAME ssh-ed25519 AAAA...";
 /** An option whose quoted value has been emptied. */
 const OPTION = /^(?:cert-authority|(?:namespaces|valid-after|valid-before)="")$/i;
@@ -37,16 +39,19 @@ export interface SignersFile {
 export function readSignersFile(path: string, files: Pick<Files, "readText">): SignersFile {
   const entries: Entry[] = [];
   let warning: string | undefined;
-  for (const [index, text] of readText(path, files).split("\n").entries()) {
+  const contents = readText(path, files);
+  const hasUtf16 = UTF16_TEXT.test(contents);
+  for (const [index, text] of contents.split("\n").entries()) {
     const line = text.trim();
     if (line === "" || line.startsWith("#")) continue;
     const place = `line ${index + 1} of the signers file ${path}`;
     const [names, quoted, bare] = PRINCIPALS.exec(line)!;
-    const found = KEY.exec(line);
+    // `ssh-keygen` reads a line only up to its first zero byte.
+    const found = KEY.exec(line.split("\0", 1)[0]!);
     const key = found && attempt(() => atob(found[1]!));
     const problem = key
       ? findOptionsProblem(names, line.slice(names.length, found.index).trim()) ?? findSpecialSpace(text)
-      : describeMalformed(line);
+      : describeMalformed(line, hasUtf16);
     const mistake = problem && `${place} ${problem}`;
     if (key) entries.push({ principals: (quoted ?? bare!).split(","), key, mistake });
     warning ??= mistake;
@@ -55,9 +60,9 @@ export function readSignersFile(path: string, files: Pick<Files, "readText">): S
   throw new SignatureError(warning ?? `the signers file ${path} lists no keys. ${FORMAT_ADVICE}`);
 }
 
-function describeMalformed(line: string): string {
-  // In UTF-16, which Windows PowerShell writes, every ASCII character has a zero byte next to it.
-  const isUtf16 = /(?:[ -~]\0){2}/.test(line);
+function describeMalformed(line: string, fileHasUtf16: boolean): string {
+  // A byte order mark decodes as two replacement characters.
+  const isUtf16 = fileHasUtf16 && (line.includes("\0") || line.startsWith("\ufffd\ufffd"));
   return isUtf16 ? "is encoded as UTF-16. Save the file as UTF-8" : `is malformed. ${FORMAT_ADVICE}`;
 }
 
