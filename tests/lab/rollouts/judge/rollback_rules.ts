@@ -156,7 +156,9 @@ export class RollbackRules {
       !isWell || !host.up.always(startMs - EVENT_MS, endMs) || !isCalm(this.world, [host], startMs, endMs)
     ) return;
     const next = host.runs.find(({ name, number }) => name === "deploy" && number > last.number);
-    const catchesUp = next !== undefined && next.payload !== last.payload && !command.hasFollowed(next) &&
+    // If an automatic rollback ends quickly, `next` can be the failed run that triggered it.
+    const catchesUp = next !== undefined && next.payload !== last.payload &&
+      !this.#commands.some((each) => each.hasFollowed(next)) &&
       !this.#commands.some((each) => each.startMs > startMs && each.startMs <= next.startMs);
     const text = `makes ${host.name} catch up from ${last.payload} to ${next?.payload}`;
     this.#expect(command, "at-once", !catchesUp, text);
