@@ -76,7 +76,7 @@ function ledRunOf(world: World, run: Run, command: Command, rollouts: readonly C
     command.startMs,
     previousMs,
     replaced?.atMs ?? 0,
-    mayCatchUp(world, run) ? startMs - drainMs - START_MS : 0,
+    mayCatchUp(world, run) || isDrainingForOther(run, rollouts) ? startMs - drainMs - START_MS : 0,
     startMs - drainMs - GOSSIP_MS,
   );
   const leftMs = (service: string) =>
@@ -103,6 +103,16 @@ function mayCatchUp(world: World, { host, handler, name, number, startMs, image 
     (command.has("retain") || command.isRollback) && !(previous && command.hasFollowed(previous)) &&
     (isRetry || command.endMs > (previous?.startMs ?? 0));
   return handler.retained === true && [...world.commands, ...world.rollouts].some(mayRetain);
+}
+
+/** True if a catch-up of another event began to drain the host shortly before this run did. */
+function isDrainingForOther(run: Run, rollouts: readonly Command[]): boolean {
+  const drainStartMs = ({ handler, startMs }: Run) => startMs - parseGoDuration(handler.drain ?? "0s");
+  return run.host.runs.some((other) => {
+    const leadMs = drainStartMs(run) - drainStartMs(other);
+    return other.name !== run.name && other.handler.retained && drains(other.handler) &&
+      leadMs > 0 && leadMs <= GOSSIP_MS && !rollouts.some((each) => each.hasFollowed(other));
+  });
 }
 
 /** True if the host was in DNS and has answered, during this whole period. */

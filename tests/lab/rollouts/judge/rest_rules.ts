@@ -103,7 +103,8 @@ export class RestRules {
     const last = deploymentsOf(host).at(-1);
     const isWell = servicesOf(host.spec).every((service) => host.application.answering.get(service)!.isOn);
     const mayBeHeld = handler?.retained && drains(handler) &&
-      (last?.outcome !== "ok" || !isWell || host.troubled.ever(last.startMs, world.nowMs));
+      (last?.outcome !== "ok" || !isWell || host.troubled.ever(last.startMs, world.nowMs) ||
+        wasEndedByOperator(world, last));
     // A run does not wait for a check with `may_fail`, and its tag can be late after several restarts.
     for (const { service, port, answers } of host.application.copies.filter(({ mayFail }) => !mayFail)) {
       const isListed = viewer.resolve(service).includes(`${host.name}:${port}`);
@@ -154,6 +155,14 @@ function joinedMs({ hosts }: World, host: Host): number {
   if (others.some(({ up }) => up.at(startMs))) return host.builtMs;
   const returnsMs = others.flatMap(({ up }) => up.changesMs).filter((ms) => ms > startMs);
   return returnsMs.length === 0 ? host.builtMs : Math.min(...returnsMs) + GOSSIP_MS;
+}
+
+/** True if `-stop -kill` reported that it ended this run. That fails the run even after its handler has succeeded. */
+function wasEndedByOperator({ commands }: World, { host, name, endMs }: Run): boolean {
+  const report = new RegExp(`Ended the run on [^.]*\\b${host.name}\\b`);
+  return commands.some((each) =>
+    each.has("kill") && each.name === name && each.endMs >= endMs && report.test(each.output)
+  );
 }
 
 /** The runs of `deploy` since the host was built. */
