@@ -66,7 +66,6 @@ export function ledRunsOf(world: World): LedRun[] {
 
 function ledRunOf(world: World, run: Run, command: Command, rollouts: readonly Command[]): LedRun {
   const { host, handler, services, startMs } = run;
-  const drainMs = parseGoDuration(handler.drain ?? "0s");
   // The host can have left DNS for its previous run, or for a rollout or catch-up that this has replaced in its drain.
   const previousMs = host.runs.findLast(({ number }) => number < run.number)?.startMs ?? 0;
   const replaced = rollouts.flatMap(({ results }) => results).findLast(({ member, text, atMs }) =>
@@ -76,8 +75,8 @@ function ledRunOf(world: World, run: Run, command: Command, rollouts: readonly C
     command.startMs,
     previousMs,
     replaced?.atMs ?? 0,
-    mayCatchUp(world, run) || isDrainingForOther(run, rollouts) ? startMs - drainMs - START_MS : 0,
-    startMs - drainMs - GOSSIP_MS,
+    mayCatchUp(world, run) || isDrainingForOther(run, rollouts) ? drainStartMs(run) - START_MS : 0,
+    drainStartMs(run) - GOSSIP_MS,
   );
   const leftMs = (service: string) =>
     drains(handler) ? host.listed.get(service)!.lastEnd(earliestMs, startMs) : startMs;
@@ -90,6 +89,11 @@ function ledRunOf(world: World, run: Run, command: Command, rollouts: readonly C
   const goMs = served.length > 0 ? Math.max(...served.map((service) => leftMs(service)!)) : startMs;
   const interrupts = drains(handler) || parseInt(command.values("min-healthy")[0] ?? "0") > 0;
   return { run, host, command, goMs, served, interrupted: interrupts ? services : [] };
+}
+
+/** The latest time at which the run's drain can have begun. */
+function drainStartMs({ handler, startMs }: Run): number {
+  return startMs - parseGoDuration(handler.drain ?? "0s");
 }
 
 /** True if the host may lack a retained value before this run. A catch-up can then have begun to drain it. */
@@ -107,7 +111,6 @@ function mayCatchUp(world: World, { host, handler, name, number, startMs, image 
 
 /** True if a catch-up of another event began to drain the host shortly before this run did. */
 function isDrainingForOther(run: Run, rollouts: readonly Command[]): boolean {
-  const drainStartMs = ({ handler, startMs }: Run) => startMs - parseGoDuration(handler.drain ?? "0s");
   return run.host.runs.some((other) => {
     const leadMs = drainStartMs(run) - drainStartMs(other);
     return other.name !== run.name && other.handler.retained && drains(other.handler) &&

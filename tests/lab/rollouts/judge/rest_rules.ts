@@ -157,7 +157,10 @@ function joinedMs({ hosts }: World, host: Host): number {
   return returnsMs.length === 0 ? host.builtMs : Math.min(...returnsMs) + GOSSIP_MS;
 }
 
-/** True if `-stop -kill` reported that it ended this run. That fails the run even after its handler has succeeded. */
+/**
+ * True if `-stop -kill` reported ending a run on the host after this handler had finished. The simulated host sees only
+ * handlers, so the command's output is the only sign of a run that was killed during its checks.
+ */
 function wasEndedByOperator({ commands }: World, { host, name, endMs }: Run): boolean {
   const report = new RegExp(`Ended the run on [^.]*\\b${host.name}\\b`);
   return commands.some((each) =>
