@@ -21,6 +21,7 @@ export const RELEASES = {
   "1.10.0": "e3a917ae",
   "1.11.0": "21a75bd9",
   "1.11.1": "f4612e3c",
+  "1.11.2": "6014bca4",
 } as const;
 
 /** The commit of the latest release. */

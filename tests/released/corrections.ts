@@ -1,12 +1,11 @@
 /** What the program does otherwise than the released version, on purpose. Everything else must stay as it was. */
-import { BIN_AS_TEXT, type Differences, RUNS } from "../interop/parity/differences.ts";
+import { type Differences, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
 export const CORRECTIONS: Differences = {
   commands: [...RUNS.commands],
   starts: [...RUNS.starts],
   records: [...RUNS.records],
-  conversations: BIN_AS_TEXT,
 };
 
 /** The help of these flags shows a corrected default. Each entry has the released form, the new form, and the reason. */
