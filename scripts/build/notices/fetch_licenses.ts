@@ -31,20 +31,32 @@ export function linkedLicenses(notices: string): { name: string; url: string }[]
   );
 }
 
-/** @throws {BuildError} unless every link leads to a license text. */
+/**
+ * @throws {BuildError} unless every link leads to a license text. The message has one line for each bad link, so that
+ * one run finds them all.
+ */
 export async function fetchLicenses(notices: string, waiter = REAL_WAITER): Promise<string> {
   let texts = "";
-  for (const { name, url } of linkedLicenses(notices)) {
-    const response = await fetchWithRetries(url, waiter);
-    const text = await response.text();
-    // If the file has become a symbolic link, GitHub returns only the link's target.
-    if (!response.ok || !/copyright/i.test(text)) {
-      throw new BuildError(
-        `no license for ${name} found at ${url} (status ${response.status}). Correct the link in ${NOTICES}`,
-      );
+  const failures: string[] = [];
+  try {
+    for (const { name, url } of linkedLicenses(notices)) {
+      const response = await fetchWithRetries(url, waiter);
+      const text = await response.text();
+      // If the file has become a symbolic link, GitHub returns only the link's target.
+      if (response.ok && /copyright/i.test(text)) {
+        texts += section(`${name}\n${url}`, text);
+      } else {
+        failures.push(
+          `no license for ${name} found at ${url} (status ${response.status}). Correct the link in ${NOTICES}`,
+        );
+      }
     }
-    texts += section(`${name}\n${url}`, text);
+  } catch (error) {
+    // All links lead to one server. If it is down or is limiting our rate, trying the others would only add delay.
+    if (!(error instanceof BuildError)) throw error;
+    failures.push(error.message);
   }
+  if (failures.length > 0) throw new BuildError(failures.join("\n"));
   return texts;
 }
 

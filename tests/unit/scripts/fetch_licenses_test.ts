@@ -10,6 +10,13 @@ Deno.test("THIRD_PARTY_LICENSES links to the license of each runtime component",
   equal(names.length, notices.match(/^ {4}License: /gm)!.length);
 });
 
+Deno.test("every license link names a version tag or a commit, because a branch can lose the file", () => {
+  for (const { url } of linkedLicenses(Deno.readTextFileSync(`${ROOT}/${NOTICES}`))) {
+    const [, , , revision] = new URL(url).pathname.split("/");
+    match(revision, /^(?:[0-9a-f]{40}|[a-z-]*\d+(?:\.\d+)+)$/, url);
+  }
+});
+
 Deno.test("each linked license is downloaded, and a broken link is an error", async () => {
   await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, ({ url }) => {
     const text = url.endsWith("link") ? "../LICENSE" : `Copyright ${url.at(-1)}`;
@@ -19,6 +26,19 @@ Deno.test("each linked license is downloaded, and a broken link is an error", as
     `${name}\n    License: MIT\n    http://127.0.0.1:${server.addr.port}/${name}\n\n`;
   for (const name of ["gone", "link"]) await rejects(fetchLicenses(entry(name)), /Correct the link/);
   match(await fetchLicenses(entry("a") + entry("b")), /\nCopyright a\n[^]*\nCopyright b\n$/);
+});
+
+Deno.test("one run reports every bad link, even if the server fails afterwards", async () => {
+  await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, ({ url }) => {
+    return new Response("Copyright", { status: Number(url.slice(-3)), headers: { "Retry-After": "600" } });
+  });
+  const failuresOf = async (...statuses: number[]) => {
+    const entries = statuses.map((status) => `a\n    http://127.0.0.1:${server.addr.port}/${status}\n`);
+    const message = await fetchLicenses(entries.join("")).catch(String);
+    return message.split("\n").map((line) => /\(status (\d+)\)/.exec(line)?.[1]);
+  };
+  deepEqual(await failuresOf(404, 200, 410, 200), ["404", "410"]);
+  deepEqual(await failuresOf(404, 429, 410), ["404", "429"]);
 });
 
 const NOW_MS = Date.UTC(2027, 0, 1);

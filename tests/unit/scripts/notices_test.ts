@@ -78,6 +78,14 @@ Deno.test("the notices include a crate's other notices, but not a license that w
   ok(text.includes("\nalpha 1.0.0: vendor/LICENSE\n"));
 });
 
+Deno.test("a crate's own license file is included if only one of the crate's licenses was recognized", () => {
+  const report = readReport();
+  const [recognized] = report.licenses;
+  report.licenses.push({ ...recognized, id: "ISC", text: "Standard ISC terms", source_path: null });
+  const text = format(report, { alpha: [{ path: "LICENSE-ISC", text: "Copyright Ida" }] });
+  ok(text.includes("\nalpha 1.0.0: LICENSE-ISC\n\nCopyright Ida\n"), text);
+});
+
 Deno.test("findNoticeFiles() finds the licenses of bundled libraries, and SQLite's first comment", () =>
   inFolder(async (root) => {
     await shell(root, "mkdir -p sqlite3 src/z; touch NOTICE README.md src/copying.rs src/z/LICENSE.md");
