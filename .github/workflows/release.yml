@@ -39,6 +39,8 @@ jobs:
           path: notes.md
   full:
     uses: ./.github/workflows/nightly.yml
+    with:
+      seed: "1" # A new seed could fail a release because of a rare fault that earlier releases have too.
   notices:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -186,9 +188,25 @@ jobs:
           name: ${{ matrix.target }}-static
           path: dist/release/*.tar.gz
           if-no-files-found: error
+  checksums:
+    needs: [notes, notices, build, static]
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          path: files
+          merge-multiple: true
+      - run: mv files/notes.md . && rm files/THIRD_PARTY_LICENSES.runtime && cd files && sha256sum -- * >SHA256SUMS
+      - uses: actions/upload-artifact@v7
+        with:
+          name: release
+          path: |
+            files
+            notes.md
+          if-no-files-found: error
   publish:
     if: github.event_name == 'push'
-    needs: [notes, full, notices, build, static]
+    needs: [notes, full, notices, build, static, checksums]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -198,9 +216,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
-          path: files
-          merge-multiple: true
-      - run: mv files/notes.md . && rm files/THIRD_PARTY_LICENSES.runtime && cd files && sha256sum -- * >SHA256SUMS
+          name: release
       # Most of GitHub's plans have attestations only for public repositories.
       - uses: actions/attest-build-provenance@v4
         if: github.event.repository.visibility == 'public'

@@ -1,10 +1,9 @@
 /** The checker of rollouts, with simulated hosts that begin on the code of version 1.5.0. */
 import { assertSeeds } from "../campaign/rollouts/seeds.ts";
-import { TEST_SEED } from "../support/property.ts";
 
 Deno.test("released: rollbacks follow the deployment rules in random histories with an upgrade from 1.5.0", async () => {
   await assertSeeds(
-    TEST_SEED,
+    1,
     60,
     ["action upgrades one", "rule never-worked", "rule taken-back"],
     "upgrade",

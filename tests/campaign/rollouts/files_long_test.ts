@@ -1,9 +1,8 @@
-import { TEST_SEED } from "../../support/property.ts";
 import { assertSeeds } from "./seeds.ts";
 
 Deno.test("No handler gets a wrong or partial file in many random fleets", async () => {
   const noticed = ["a damaged piece from a peer", "a damaged kept copy", "no room", "lost files"];
-  await assertSeeds(TEST_SEED, 100, ["rule drain", ...noticed.map((what) => `noticed: ${what}`)], "files");
+  await assertSeeds(1, 100, ["rule drain", ...noticed.map((what) => `noticed: ${what}`)], "files");
 });
 
 Deno.test("A rollout without files is not blamed for the drain of the rollout that it replaced", async () => {

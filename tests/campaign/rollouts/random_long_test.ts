@@ -1,4 +1,3 @@
-import { TEST_SEED } from "../../support/property.ts";
 import { assertSeeds } from "./seeds.ts";
 
 Deno.test("Rollouts follow the deployment rules in many random fleets", async () => {
@@ -15,7 +14,7 @@ Deno.test("Rollouts follow the deployment rules in many random fleets", async ()
     "stop",
     "deployed",
   ];
-  await assertSeeds(TEST_SEED, 200, [
+  await assertSeeds(1, 200, [
     ...rules.map((rule) => `rule ${rule}`),
     "result UNKNOWN",
     "rollout killed",

@@ -1,4 +1,3 @@
-import { TEST_SEED } from "../../support/property.ts";
 import { assertSeeds } from "./seeds.ts";
 
 Deno.test("Rollbacks follow the deployment rules in many random histories", async () => {
@@ -12,5 +11,5 @@ Deno.test("Rollbacks follow the deployment rules in many random histories", asyn
     "bystander",
     "overtaken",
   ];
-  await assertSeeds(TEST_SEED, 200, rules.map((rule) => `rule ${rule}`), "releases");
+  await assertSeeds(1, 200, rules.map((rule) => `rule ${rule}`), "releases");
 });

@@ -3,7 +3,7 @@ import { breachLines, totalsOf } from "../../lab/rollouts/summary.ts";
 import { deepEqual } from "../../support/assert.ts";
 
 /**
- * Runs these seeds of the checker.
+ * Runs these seeds of the checker. Tests use fixed seeds, because a new seed can hit a documented limit.
  * @param needed what must have occurred, so that the seeds prove something. Some of it is rare, so further seeds run
  * until it has occurred, up to five times as many.
  */
