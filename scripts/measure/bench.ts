@@ -10,9 +10,11 @@ import { LARGE_GROUP, pingGroup, REQUEST_GROUP } from "./bench/agent_cases.ts";
 import { BURST_GROUP, WARM_FLOOD_GROUP } from "./bench/burst_cases.ts";
 import { CLUSTER_GROUP } from "./bench/cluster_cases.ts";
 import { CROWD_GROUP } from "./bench/crowd_cases.ts";
-import { ENCRYPTED_GROUP, EVENT_GROUP } from "./bench/event_cases.ts";
+import { ENCRYPTED_GROUP, FAST_EVENT_GROUP, SLOW_EVENT_GROUP } from "./bench/event_cases.ts";
 import { MEMBER_GROUP, REST_GROUP, SIZE_GROUP, START_GROUP } from "./bench/footprint_cases.ts";
+import { IDLE_GROUP } from "./bench/idle_cases.ts";
 import { IN_USE_GROUP } from "./bench/in_use_case.ts";
+import { LOW_RATE_GROUP } from "./bench/low_rate_cases.ts";
 import { ROLLOUT_MEMORY_GROUP } from "./bench/rollout_memory_case.ts";
 import { type Group, measureGroup } from "./bench/meter.ts";
 import { READY_GROUP } from "./bench/ready_case.ts";
@@ -34,7 +36,10 @@ const GROUPS: readonly Group[] = [
   START_GROUP,
   READY_GROUP,
   SIZE_GROUP,
-  EVENT_GROUP,
+  LOW_RATE_GROUP,
+  IDLE_GROUP,
+  SLOW_EVENT_GROUP,
+  FAST_EVENT_GROUP,
   ENCRYPTED_GROUP,
   CLUSTER_GROUP,
   BURST_GROUP,
@@ -80,8 +85,7 @@ async function measure(options: BenchOptions): Promise<Row[]> {
       console.error(`left out, because it needs root and /dev/net/tun: ${group.name}`);
       continue;
     }
-    const lacksPeer = VERSION_GROUPS.includes(group) && peer === THEIRS;
-    const compared = lacksPeer ? sides.filter(({ role }) => role !== "peer") : sides;
+    const compared = VERSION_GROUPS.includes(group) ? sides.filter((side) => !side.isHashicorp) : sides;
     await measureGroup(group, compared, effort, (row) => {
       rows.push(row);
       console.error(renderLine(row));

@@ -12,6 +12,7 @@
 import { measuredSerf } from "./measured_serf.ts";
 import { parseOptions } from "../support/arguments.ts";
 import { findProgram } from "./bench/options.ts";
+import { peerSide } from "./bench/subjects.ts";
 import { type Measured, type MeasuredPoint, renderGrowth } from "./growth/figures.ts";
 import { GrowthSubject } from "./growth/measure.ts";
 import { renderGrowthSvg } from "./growth/plot.ts";
@@ -40,8 +41,8 @@ const options = parseOptions(Deno.args, [
 ]);
 const valueOf = (name: string) => options.get(name)?.at(-1);
 const peer = findProgram(valueOf("--against") ?? "/usr/bin/serf", Deno.env.get("PATH") ?? "");
-const sides: Side[] = [{ role: "ours", binary: measuredSerf(ROOT), network: "127.0.60" }];
-if (peer !== undefined) sides.push({ role: "peer", binary: peer, network: "127.0.61" });
+const sides: Side[] = [{ role: "ours", binary: measuredSerf(ROOT), isHashicorp: false, network: "127.0.60" }];
+if (peer !== undefined) sides.push(await peerSide(peer));
 const collected = valueOf("--collect");
 const points = new Map<number, MeasuredPoint>();
 if (collected !== undefined) {

@@ -1,15 +1,17 @@
-/** Measures the CPU time of an agent for one ping, and for one RPC request. */
+/**
+ * Measures the CPU time of an agent for one ping, and for one RPC request, under load: after a warm-up, and with 64
+ * requests in flight. low_rate_cases.ts measures an ordinary rate.
+ */
 import { type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { injectMembers } from "./inject.ts";
-import { cpuPerOperation } from "./measure.ts";
+import { cpuPerOperation, timeCommand } from "./measure.ts";
 import { type Effort, type Figure, figure, type Group, type Meter, type OpenedGroup } from "./meter.ts";
-import { floodPings } from "./ping_flood.ts";
+import { floodPings, KEY, KEY_FLAG } from "./ping_flood.ts";
 import { RpcFlood } from "./rpc_rate.ts";
 import { type Responder, startResponder } from "./responder.ts";
 import { startAgent } from "./subjects.ts";
+import { LIKE_PEER } from "./table.ts";
 
-const KEY = new Uint8Array(32).map((_, i) => i);
-const KEY_TEXT = btoa(String.fromCharCode(...KEY));
 const PINGS = 40_000;
 
 /** Describes a measurement of CPU time. @param ratioMax the goal: the maximum ratio to HashiCorp's agent. */
@@ -48,7 +50,7 @@ export function pingGroup(isEncrypted: boolean): Group {
     ],
     open: async (side, effort) => {
       const host = `${side.network}.${isEncrypted ? 2 : 1}`;
-      const agent = await startAgent(side, host, isEncrypted ? [`-encrypt=${KEY_TEXT}`] : []);
+      const agent = await startAgent(side, host, isEncrypted ? [KEY_FLAG] : []);
       const meter = pingMeter(agent, host, effort, isEncrypted ? KEY : undefined);
       await floodPings(host, "bench", Math.round(PINGS * effort.scale), isEncrypted ? KEY : undefined);
       return { meters: [meter], close: () => agent.kill() };
@@ -104,18 +106,23 @@ export const REQUEST_GROUP: Group = {
   },
 };
 
-/** Measures an agent's CPU time per `members` request, with 1 001 members. */
+/** Measures `serf members` with 1 001 members, and then the agent's CPU time per `members` request. */
 export const LARGE_GROUP: Group = {
   name: "members-1001",
   roles: ["ours", "peer"],
-  figures: [cost("CPU for `members`, 1001 members", 0.3 / 2.4)],
+  figures: [
+    figure("`serf members` from start to end, 1001 members", "ms", LIKE_PEER, [21, 3]),
+    cost("CPU for `members`, 1001 members", 0.3 / 2.4),
+  ],
   open: async (side, effort) => {
     const host = `${side.network}.4`;
     const agent = await startAgent(side, host);
     const responder = await startResponder();
     await injectMembers(host, 1_000, responder.port);
     await sleep(1_000);
-    return closing([new RequestMeter(agent, "members", 2_000, effort)], agent, responder);
+    const command = { sample: () => timeCommand(side.binary, ["members", `-rpc-addr=${agent.rpc}`]) };
+    const { meters, close } = closing([new RequestMeter(agent, "members", 2_000, effort)], agent, responder);
+    return { meters: [command, ...meters], close };
   },
 };
 

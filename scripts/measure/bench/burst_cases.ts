@@ -2,7 +2,7 @@
 import { sleep } from "../../../tests/lab/agents.ts";
 import { quantile } from "../tables.ts";
 import { type Bus, BUS_ROLES, numbered, numberOf, openBus } from "./bus.ts";
-import { figure, type Group, type Meter, type Side } from "./meter.ts";
+import { figure, type Group, sharedMeters, type Side } from "./meter.ts";
 
 const SIZE = 7;
 /** The steady rates, in events per second. */
@@ -49,10 +49,10 @@ export const BURST_GROUP: Group = {
   open: (side, { scale }) => {
     const steady = RATES.flatMap((rate) => {
       const count = rate * SERIES_MS / 1_000 * scale;
-      return metersOf(() => measure(side, count, rate), ["missingPercent", "lateMs", "cpuMicros"]);
+      return sharedMeters(() => measure(side, count, rate), ["missingPercent", "lateMs", "cpuMicros"]);
     });
     const flood = () => measure(side, FLOOD_EVENTS * scale, Infinity);
-    const meters = [...steady, ...metersOf(flood, ["missingPercent", "wholePerSecond"])];
+    const meters = [...steady, ...sharedMeters(flood, ["missingPercent", "wholePerSecond"])];
     return Promise.resolve({ meters, close: () => Promise.resolve() });
   },
 };
@@ -76,12 +76,6 @@ export const WARM_FLOOD_GROUP: Group = {
     return { meters: [{ sample }], close: () => bus.stop() };
   },
 };
-
-/** Creates meters that share one series of events. */
-function metersOf(run: () => Promise<Outcome>, keys: readonly (keyof Outcome)[]): Meter[] {
-  let outcome: Promise<Outcome> | undefined;
-  return keys.map((key) => ({ sample: async () => (await (outcome ??= run()))[key] }));
-}
 
 /** Each series has a new cluster, because the gossip queues of HashiCorp's agents stay full for minutes. */
 async function measure(side: Side, count: number, rate: number): Promise<Outcome> {

@@ -1,6 +1,6 @@
 /** Agents of one implementation, ours or HashiCorp's, in one cluster. */
 import { RunningAgent } from "../../../tests/lab/agents.ts";
-import { cpuMicros } from "./measure.ts";
+import { cpuMicros, memoryKib } from "./measure.ts";
 import type { Side } from "./meter.ts";
 
 export const CLUSTER_SIZE = 10;
@@ -46,6 +46,12 @@ export class BenchCluster {
   async cpuMicros(): Promise<number> {
     const each = await Promise.all(this.agents.map((agent) => cpuMicros(agent.pid)));
     return each.reduce((sum, micros) => sum + micros, 0) / each.length;
+  }
+
+  /** The mean memory use of the agents, in MiB. */
+  async memoryMib(kind: "anonymous" | "resident"): Promise<number> {
+    const each = await Promise.all(this.agents.map(({ pid }) => memoryKib(pid)));
+    return each.reduce((sum, memory) => sum + memory[kind], 0) / each.length / 1024;
   }
 
   async stop(): Promise<void> {

@@ -1,12 +1,13 @@
-/** Measures a cluster of ten agents: CPU use when idle, duration of a query, and time until a crash is reported. */
-import { createPlatform } from "../../../lib/platform/deno_platform.ts";
-import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
+/** Measures a cluster of ten agents: how long queries and commands take, and how soon a failure is reported. */
 import { BenchCluster, CLUSTER_SIZE } from "./cluster.ts";
 import { eventually, sleep } from "../../../tests/lab/agents.ts";
-import { type Effort, figure, type Group } from "./meter.ts";
+import { timeCommand } from "./measure.ts";
+import { figure, type Group, sharedMeters } from "./meter.ts";
+import { PlainClient } from "./plain_client.ts";
+import { type Goal, LIKE_PEER } from "./table.ts";
 
-/** How long to wait after starting a cluster for the agents' CPU use to stabilize. */
-const WARM_MS = 60_000;
+/** After a cluster has started, the gossip about the joins ends within this time. */
+const SETTLE_MS = 10_000;
 /** Interval at which the benchmark checks whether the agents have logged a failure. */
 const LOOK_MS = 5;
 /** Maximum time until all agents have logged a failure. The measurement fails after this time. */
@@ -17,33 +18,39 @@ const GIVEN_UP_MS = 60_000;
  */
 const RECOVERY_MS = 12_000;
 
+const QUERY_GOAL: Goal = { of: "peer", ratioMax: 80 / 6_400, enough: 80 };
+/** Detection times vary by seconds, depending on when the failed agent is probed next. */
+const FAILURE_ROUNDS = [21, 1] as const;
+
 /** Measures a cluster of our agents, and a cluster of HashiCorp's agents for comparison. */
 export const CLUSTER_GROUP: Group = {
   name: "cluster",
   roles: ["ours", "peer"],
   figures: [
-    figure("idle CPU per agent in a cluster of 10", "%", { of: "peer", ratioMax: 0.2 / 0.285, enough: 0.2 }, [
-      3,
-      1,
-    ]),
-    figure("query to 10 agents until its end", "ms", { of: "peer", ratioMax: 80 / 6_400, enough: 80 }, [
-      7,
-      1,
-    ]),
+    figure("`serf members` from start to end, 10 members", "ms", LIKE_PEER, [21, 3]),
+    figure("query to 10 agents until all have acknowledged it", "ms", LIKE_PEER, [7, 1]),
+    figure("query to 10 agents until its end", "ms", QUERY_GOAL, [7, 1]),
+    figure("`serf query` from start to end, 10 members", "ms", LIKE_PEER, [7, 1]),
     figure("`kill -9` until the other 9 agents report it", "ms", {
       of: "peer",
       ratioMax: 5 / 7.2,
       enough: 5_000,
-    }, [7, 1]),
-    figure("silent agent until the other 9 agents report it", "ms", { of: "peer", ratioMax: 1 }, [7, 1]),
+    }, FAILURE_ROUNDS),
+    figure("silent agent until the other 9 agents report it", "ms", LIKE_PEER, FAILURE_ROUNDS),
   ],
   open: async (side, effort) => {
     const cluster = await BenchCluster.start(side);
     const failures = new FailureMeter(cluster);
+    const { host } = cluster.agents[0]!.spec;
+    const commandMeter = (name: string, ...args: string[]) => ({
+      sample: () => timeCommand(side.binary, [name, `-rpc-addr=${host}:7373`, ...args]),
+    });
+    await sleep(SETTLE_MS * effort.scale);
     return {
       meters: [
-        { sample: () => idlePercent(cluster, effort) },
-        { sample: () => queryMs(cluster) },
+        commandMeter("members"),
+        ...sharedMeters(() => timeQuery(host), ["acksMs", "endMs"]),
+        commandMeter("query", "load"),
         { sample: () => failures.sample("SIGKILL") },
         { sample: () => failures.sample("SIGSTOP") },
       ],
@@ -55,28 +62,19 @@ export const CLUSTER_GROUP: Group = {
   },
 };
 
-/** Measures the mean CPU use of an agent in an idle cluster, in percent of one core. */
-async function idlePercent(cluster: BenchCluster, { isQuick }: Effort): Promise<number> {
-  await sleep(Math.max(0, cluster.startedMs + (isQuick ? 8_000 : WARM_MS) - performance.now()));
-  const before = await cluster.cpuMicros();
-  const fromMs = performance.now();
-  await sleep(isQuick ? 4_000 : 15_000);
-  return (await cluster.cpuMicros() - before) / ((performance.now() - fromMs) * 1000) * 100;
-}
-
-/** Sends a query to all agents. @returns milliseconds until the query has ended. */
-async function queryMs({ agents }: BenchCluster): Promise<number> {
-  const client = await RpcClient.connect(createPlatform(), agents[0]!.rpc, "");
-  const { promise: done, resolve } = Promise.withResolvers<void>();
-  const filters = { filterNodes: [], filterTags: new Map<string, string>() };
-  const query = { name: "load", payload: null, requestAck: true, relayFactor: 0, ...filters };
+/**
+ * Sends a query that no agent has a handler for.
+ * @returns milliseconds until all agents have acknowledged it (Infinity if one never does), and until it has ended.
+ */
+async function timeQuery(host: string): Promise<{ acksMs: number; endMs: number }> {
+  using client = await PlainClient.connect(host);
+  const acksMs: number[] = [];
   const startMs = performance.now();
-  await client.query(query, 0n, ({ type }) => {
-    if (type === "done") resolve();
-  });
-  await done;
-  client.close();
-  return performance.now() - startMs;
+  await client.call("query", { Name: "load", RequestAck: true });
+  for (let type; (type = await client.readRecordType()) !== "done";) {
+    if (type === "ack") acksMs.push(performance.now() - startMs);
+  }
+  return { acksMs: acksMs[CLUSTER_SIZE - 1] ?? Infinity, endMs: performance.now() - startMs };
 }
 
 /** Measures the milliseconds from a signal to one agent until all others have logged its failure. */

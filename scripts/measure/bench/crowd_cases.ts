@@ -8,8 +8,9 @@ import { eventually, PATIENCE_MS, RunningAgent, sleep } from "../../../tests/lab
 import { median } from "../tables.ts";
 import { numbered } from "./bus.ts";
 import { cpuMicros, networkCounters } from "./measure.ts";
-import { figure, type Group, type Side } from "./meter.ts";
+import { figure, type Group, sharedMeters, type Side } from "./meter.ts";
 import { startAgent } from "./subjects.ts";
+import { LIKE_PEER } from "./table.ts";
 
 const SIZE = 100;
 const START_GAP_MS = 300;
@@ -36,7 +37,6 @@ interface Run {
   readonly falseFailures: number;
 }
 
-const LIKE_PEER = { of: "peer", ratioMax: 1 } as const;
 const FIGURES = {
   formingSeconds: figure("100 agents: time until each lists all others", "s", LIKE_PEER, ROUNDS),
   formingCpuMs: figure("CPU per agent until then", "ms", LIKE_PEER, ROUNDS),
@@ -57,11 +57,7 @@ export const CROWD_GROUP: Group = {
     figure("CPU in the first 3 s of a lone agent", "ms", { of: "limit", max: 200 }, [5, 1]),
   ],
   open: (side) => {
-    const runs: Run[] = [];
-    const meters = (Object.keys(FIGURES) as (keyof Run)[]).map((key) => {
-      let round = 0;
-      return { sample: async () => (runs[round++] ??= await runCluster(side))[key] };
-    });
+    const meters = sharedMeters(() => runCluster(side), Object.keys(FIGURES) as (keyof Run)[]);
     return Promise.resolve({
       meters: [...meters, { sample: () => loneCpuMs(side) }],
       close: () => Promise.resolve(),

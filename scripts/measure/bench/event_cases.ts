@@ -2,10 +2,9 @@
 import { type Bus, BUS_ROLES, numbered, numberOf, openBus } from "./bus.ts";
 import { CLUSTER_SIZE } from "./cluster.ts";
 import { sleep } from "../../../tests/lab/agents.ts";
-import { THEIRS } from "../../../tests/lab/binaries.ts";
 import { median, quantile } from "../tables.ts";
 import { type Effort, type Figure, figure, type Group, type Meter } from "./meter.ts";
-import type { Goal } from "./table.ts";
+import { type Goal, LIKE_PEER } from "./table.ts";
 
 /** A series of events with a fixed interval between them, and the goals for this series. */
 interface Pace {
@@ -24,11 +23,14 @@ interface Pace {
   readonly cpuRatioMax: number;
 }
 
-/** The slowest comes first, because the gossip queues of HashiCorp's agents stay full for minutes after the fastest. */
-const PACES: readonly Pace[] = [
+/** Ordinary rates, which are measured without a warm-up. */
+const SLOW_PACES: readonly Pace[] = [
   { text: "4 s", gapMs: 4_000, events: 6, quickEvents: 1, goalMs: [30, 80], cpuRatioMax: 1.5 },
-  { text: "1 s", gapMs: 1_000, events: 15, quickEvents: 2, goalMs: [30, 80], cpuRatioMax: 1.5 },
+  { text: "1 s", gapMs: 1_000, events: 31, quickEvents: 2, goalMs: [30, 80], cpuRatioMax: 1.5 },
   { text: "300 ms", gapMs: 300, events: 40, quickEvents: 4, goalMs: [30, 80], cpuRatioMax: 1.5 },
+];
+/** The slower comes first, because the gossip queues of HashiCorp's agents stay full for minutes after the faster. */
+const FAST_PACES: readonly Pace[] = [
   { text: "50 ms", gapMs: 50, events: 200, quickEvents: 20, rounds: 3, goalMs: [30, 80], cpuRatioMax: 1.5 },
   { text: "5 ms", gapMs: 5, events: 1_500, quickEvents: 200, rounds: 3, goalMs: undefined, cpuRatioMax: 1 },
 ];
@@ -46,8 +48,9 @@ const GIVEN_UP_MS = 60_000;
 /** How long to wait before each series, so that gossip about earlier events can finish. */
 const REST_MS = 1_000;
 /**
- * Number of events before the first measurement. According to `--trace-opt`, V8 optimizes an agent's code during its
- * first 13 000 events, which takes more than a tenth of the CPU time. HashiCorp's agents need no warm-up.
+ * Number of events before the measurements at the fast rates. According to `--trace-opt`, V8 optimizes an agent's code
+ * during its first 13 000 events, which takes more than a tenth of the CPU time. HashiCorp's agents need no warm-up,
+ * and would still have thousands of these events queued during the measurement.
  */
 const WARM_UP_EVENTS = 15_000;
 /**
@@ -60,8 +63,15 @@ const QUICK_GAP_MS = 500;
  * Makes three measurements for each series of events: the median and the 90th percentile of the time until all agents
  * have an event, and the CPU use.
  */
-export const EVENT_GROUP: Group = { ...groupOf("events", "event", PACES, []), roles: BUS_ROLES };
-export const ENCRYPTED_GROUP: Group = groupOf("encryption", "encrypted event", PACES.slice(-2), [
+export const SLOW_EVENT_GROUP: Group = {
+  ...groupOf("slow-events", "event", SLOW_PACES, []),
+  roles: BUS_ROLES,
+};
+export const FAST_EVENT_GROUP: Group = {
+  ...groupOf("fast-events", "event", FAST_PACES, []),
+  roles: BUS_ROLES,
+};
+export const ENCRYPTED_GROUP: Group = groupOf("encryption", "encrypted event", FAST_PACES, [
   `-encrypt=${btoa("k".repeat(32))}`,
 ]);
 
@@ -78,8 +88,9 @@ function groupOf(name: string, what: string, paces: readonly Pace[], args: reado
         (_, payload) => listeners.onEvent(numberOf(payload)),
         args,
       );
-      if (!effort.isQuick && side.binary !== THEIRS) {
-        await new PaceRun(bus, listeners, { ...PACES.at(-1)!, events: WARM_UP_EVENTS }, effort).play();
+      if (paces === FAST_PACES && !effort.isQuick && !side.isHashicorp) {
+        const warmUp = { ...FAST_PACES.at(-1)!, events: WARM_UP_EVENTS * effort.scale };
+        await new PaceRun(bus, listeners, warmUp, effort).play();
       }
       return {
         meters: paces.flatMap((pace) => metersOf(new PaceRun(bus, listeners, pace, effort))),
@@ -91,7 +102,7 @@ function groupOf(name: string, what: string, paces: readonly Pace[], args: reado
 
 function figuresOf(what: string, { text, rounds = 1, goalMs, cpuRatioMax }: Pace): Figure[] {
   const goalOf = (ms: number | undefined): Goal =>
-    ms === undefined ? { of: "peer", ratioMax: 1 } : { of: "peer", ratioMax: ms / PEER_MS, enough: ms };
+    ms === undefined ? LIKE_PEER : { of: "peer", ratioMax: ms / PEER_MS, enough: ms };
   return [
     figure(`${what} every ${text} until all 10 agents have it, median`, "ms", goalOf(goalMs?.[0]), [
       rounds,

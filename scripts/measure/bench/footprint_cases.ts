@@ -1,7 +1,7 @@
 /** Measures memory, start time and file size of our executable and HashiCorp's. */
 import { kill, type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { injectMembers } from "./inject.ts";
-import { memoryKib } from "./measure.ts";
+import { memoryKib, timeCommand } from "./measure.ts";
 import { type Effort, figure, type Group, type OpenedGroup, type Side } from "./meter.ts";
 import { settled, startResponder } from "./responder.ts";
 import { startAgent } from "./subjects.ts";
@@ -14,7 +14,7 @@ const MANY = 4_000;
 /** Maximum wait until an agent has broadcast all members in its list. With 4 000 members, this takes about 50 s. */
 const SETTLE_MS_MAX = 90_000;
 
-/** Measures the memory of an idle agent, and compares it with a program that does nothing. */
+/** Measures the memory of a lone idle agent, and compares it with a program that does nothing. */
 export const REST_GROUP: Group = {
   name: "memory-at-rest",
   roles: ["ours", "peer", "floor"],
@@ -105,13 +105,6 @@ export const START_GROUP: Group = {
     return { meters, close: async () => await agent?.kill() };
   },
 };
-
-async function timeCommand(program: string, args: string[]): Promise<number> {
-  const startMs = performance.now();
-  const { success } = await new Deno.Command(program, { args, stdin: "null" }).output();
-  if (!success) throw new Error(`${program} ${args.join(" ")} failed`);
-  return performance.now() - startMs;
-}
 
 /** Measures the size of the executable, and compares it with a program that does nothing. */
 export const SIZE_GROUP: Group = {

@@ -1,7 +1,6 @@
 /** Measures the memory of agents that have run for a while, with what most hosts have: a key, a snapshot and checks. */
 import { sleep } from "../../../tests/lab/agents.ts";
 import { BenchCluster } from "./cluster.ts";
-import { memoryKib } from "./measure.ts";
 import { figure, type Group } from "./meter.ts";
 
 const SIZE = 3;
@@ -26,8 +25,7 @@ export const IN_USE_GROUP: Group = {
     const runMs = () => performance.now() - cluster.startedMs;
     const meanMib = async (kind: "anonymous" | "resident") => {
       await sleep(Math.max(SAMPLE_GAP_MS / 2, RUN_MS * scale - runMs()));
-      const each = await Promise.all(cluster.agents.map(({ pid }) => memoryKib(pid)));
-      return each.reduce((sum, memory) => sum + memory[kind], 0) / SIZE / 1024;
+      return await cluster.memoryMib(kind);
     };
     const cpuPercent = async () => await cluster.cpuMicros() / runMs() / 10;
     const samples = [() => meanMib("anonymous"), () => meanMib("resident"), cpuPercent];

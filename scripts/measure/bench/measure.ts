@@ -1,4 +1,4 @@
-/** Reads CPU time, memory and network counters from /proc. */
+/** Reads CPU time, memory and network counters from /proc, and times commands. */
 import { sleep } from "../../../tests/lab/agents.ts";
 
 /** CPU time of all current threads of a process, in microseconds. */
@@ -55,4 +55,12 @@ export async function cpuPerOperation(
   const seconds = (performance.now() - start) / 1000;
   const spent = await cpuMicros(pid) - before - idle * seconds;
   return Math.max(0, spent) / operations;
+}
+
+/** Runs a command, which must succeed. @returns its run time in milliseconds. */
+export async function timeCommand(program: string, args: string[]): Promise<number> {
+  const startMs = performance.now();
+  const { success } = await new Deno.Command(program, { args, stdin: "null" }).output();
+  if (!success) throw new Error(`${program} ${args.join(" ")} failed`);
+  return performance.now() - startMs;
 }

@@ -11,6 +11,8 @@ export interface Meter {
 export interface Side {
   readonly role: "ours" | "peer" | "floor";
   readonly binary: string;
+  /** False for every other program, including a peer that is another build of this project. */
+  readonly isHashicorp: boolean;
   /** The first three bytes of an IPv4 address, as text: `127.0.60`. */
   readonly network: string;
 }
@@ -85,6 +87,21 @@ export async function measureGroup(
   } finally {
     for (const each of opened) await each.close();
   }
+}
+
+/**
+ * Creates one meter for each key, for a run that yields several figures. Each round calls `run` once, and all meters
+ * share its result.
+ */
+export function sharedMeters<Key extends string>(
+  run: () => Promise<Record<Key, number>>,
+  keys: readonly Key[],
+): Meter[] {
+  const results: Record<Key, number>[] = [];
+  return keys.map((key) => {
+    let round = 0;
+    return { sample: async () => (results[round++] ??= await run())[key] };
+  });
 }
 
 /** Samples each meter in turn, for `rounds` rounds. @returns the median result of each meter. */

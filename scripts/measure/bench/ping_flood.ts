@@ -7,6 +7,9 @@ import { CIPHER_NONCE_BYTES, CIPHER_OVERHEAD_BYTES, sealInto } from "../../../li
 
 const WINDOW = 64;
 
+export const KEY: Uint8Array = new Uint8Array(32).map((_, i) => i);
+export const KEY_FLAG = `-encrypt=${btoa(String.fromCharCode(...KEY))}`;
+
 const writer = new MsgpackWriter(64);
 
 /**
@@ -16,6 +19,14 @@ const writer = new MsgpackWriter(64);
 export function pingBytes(node: string, seqNo: number): Uint8Array {
   messages.encodePing(writer.reset(), { ...messages.createPing(), node, seqNo });
   return writer.copy();
+}
+
+/** Like {@linkcode pingBytes}, but encrypted. */
+export function sealedPing(node: string, seqNo: number, key: Uint8Array): Uint8Array {
+  const ping = pingBytes(node, seqNo);
+  const sealed = new Uint8Array(ping.length + CIPHER_OVERHEAD_BYTES);
+  sealInto(sealed, 0, key, randomBytes(CIPHER_NONCE_BYTES), ping, NO_BYTES);
+  return sealed;
 }
 
 /**
@@ -28,13 +39,10 @@ export async function floodPings(
   count: number,
   key?: Uint8Array,
 ): Promise<number> {
-  const pings = Array.from({ length: WINDOW }, (_, i) => {
-    const ping = pingBytes(name, i + 1);
-    if (key === undefined) return ping;
-    const sealed = new Uint8Array(ping.length + CIPHER_OVERHEAD_BYTES);
-    sealInto(sealed, 0, key, randomBytes(CIPHER_NONCE_BYTES), ping, NO_BYTES);
-    return sealed;
-  });
+  const pings = Array.from(
+    { length: WINDOW },
+    (_, i) => key === undefined ? pingBytes(name, i + 1) : sealedPing(name, i + 1, key),
+  );
   return await floodPackets(host, pings, count);
 }
 

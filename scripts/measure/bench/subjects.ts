@@ -6,7 +6,7 @@ import { ARM64_LINUX } from "../../build/targets.ts";
 import { compileExecutable, largePageCompiler, type Program } from "../../build/executable/compile.ts";
 import { writeDenoWrapper } from "../../build/executable/deno_wrapper.ts";
 import { BuildError, run } from "../../build/executable/run.ts";
-import { RunningAgent } from "../../../tests/lab/agents.ts";
+import { commandAt, RunningAgent } from "../../../tests/lab/agents.ts";
 import { measuredSerf } from "../measured_serf.ts";
 import type { Side } from "./meter.ts";
 
@@ -15,7 +15,7 @@ export const AGENT_NAME = "bench";
 /**
  * Lists the executables to compare. Each executable has its own range of addresses. Compiles the program that does
  * nothing.
- * @param peer the path of HashiCorp's executable, if there is one.
+ * @param peer the path of HashiCorp's executable or of another build of ours, if there is one.
  * @param runsWithDeno true to use wrapper scripts that run on this Deno instead of compiled executables.
  */
 export async function prepareSides(
@@ -24,10 +24,25 @@ export async function prepareSides(
   runsWithDeno: boolean,
 ): Promise<Side[]> {
   const { ours, empty } = runsWithDeno ? await writeWrappers(root) : await findExecutables(root);
-  const sides: Side[] = [{ role: "ours", binary: ours, network: "127.0.60" }];
-  if (peer !== undefined) sides.push({ role: "peer", binary: peer, network: "127.0.61" });
-  sides.push({ role: "floor", binary: empty, network: "127.0.62" });
+  const sides: Side[] = [{ role: "ours", binary: ours, isHashicorp: false, network: "127.0.60" }];
+  if (peer !== undefined) sides.push(await peerSide(peer));
+  sides.push({ role: "floor", binary: empty, isHashicorp: false, network: "127.0.62" });
   return sides;
+}
+
+/**
+ * Finds out whether the peer is HashiCorp's program or another build of ours, by asking one of its agents for its
+ * runtime. The path doesn't tell, and neither does `serf version`.
+ */
+export async function peerSide(binary: string): Promise<Side> {
+  const network = "127.0.61";
+  const agent = await startAgent({ binary }, `${network}.1`);
+  try {
+    const { runtime } = JSON.parse(await commandAt(binary, agent, "info", "-format=json"));
+    return { role: "peer", binary, isHashicorp: !runtime.version.startsWith("deno"), network };
+  } finally {
+    await agent.kill();
+  }
 }
 
 async function writeEmptyProgram(root: string): Promise<Program> {
@@ -59,7 +74,11 @@ async function writeWrappers(root: string): Promise<{ ours: string; empty: strin
 }
 
 /** Starts an agent that logs errors only. */
-export function startAgent(side: Side, host: string, args: readonly string[] = []): Promise<RunningAgent> {
+export function startAgent(
+  side: Pick<Side, "binary">,
+  host: string,
+  args: readonly string[] = [],
+): Promise<RunningAgent> {
   return RunningAgent.start({
     binary: side.binary,
     name: AGENT_NAME,

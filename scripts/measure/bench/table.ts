@@ -13,6 +13,8 @@ export type Goal =
   | { readonly of: "limit"; readonly max: number }
   | { readonly of: "limit"; readonly min: number };
 
+export const LIKE_PEER: Goal = { of: "peer", ratioMax: 1 };
+
 /** The results of one measurement with up to three executables. A value that was not measured is NaN. */
 export interface Row {
   readonly what: string;

@@ -19,7 +19,7 @@ import { encodeCompound } from "../../../lib/wire/compound.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { deepEqual, equal, ok, throws } from "../../support/assert.ts";
 
-const side = (role: Side["role"]): Side => ({ role, binary: role, network: "127.0.0" });
+const side = (role: Side["role"]): Side => ({ role, binary: role, isHashicorp: false, network: "127.0.0" });
 
 Deno.test("alternate() measures the programs in turns, and returns the median of each", async () => {
   const order: string[] = [];

@@ -1,0 +1,81 @@
+/**
+ * Measures a newly started agent's CPU time per request at an ordinary rate. Each request then wakes the process, and
+ * runs code that V8 has not optimized yet. agent_cases.ts measures the same requests under load.
+ */
+import { type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
+import { numbered } from "./bus.ts";
+import { BenchCluster } from "./cluster.ts";
+import { cpuPerOperation } from "./measure.ts";
+import { type Effort, figure, type Group, type Side } from "./meter.ts";
+import { KEY, KEY_FLAG, sealedPing } from "./ping_flood.ts";
+import { PlainClient } from "./plain_client.ts";
+import { LIKE_PEER } from "./table.ts";
+
+const GAP_MS = 50;
+const REQUESTS = 400;
+/** The agent's startup work ends within this time, and is not counted. */
+const STARTUP_MS = 5_000;
+/** How long to measure the agent's idle CPU use, which is subtracted from the results. */
+const IDLE_MS = 5_000;
+const ROUNDS = [3, 1] as const;
+
+/** Sends one request at a time. */
+interface Sender extends Disposable {
+  /** Resolves when the agent has replied. */
+  send(number: number): Promise<unknown>;
+}
+
+export const LOW_RATE_GROUP: Group = {
+  name: "low-rate",
+  roles: ["ours", "peer"],
+  figures: [
+    figure("CPU for `event`, 20 a second, new agent", "us", LIKE_PEER, ROUNDS),
+    figure("CPU for an encrypted ping and its ack, 20 a second, new agent", "us", LIKE_PEER, ROUNDS),
+  ],
+  open: (side, effort) =>
+    Promise.resolve({
+      meters: [
+        { sample: () => cpuPerRequest(side, effort, [], eventSender) },
+        { sample: () => cpuPerRequest(side, effort, [KEY_FLAG], pingSender) },
+      ],
+      close: () => Promise.resolve(),
+    }),
+};
+
+async function cpuPerRequest(
+  side: Side,
+  { scale }: Effort,
+  args: readonly string[],
+  connect: (agent: RunningAgent) => Sender | Promise<Sender>,
+): Promise<number> {
+  const cluster = await BenchCluster.start(side, 1, args);
+  const agent = cluster.agents[0]!;
+  const count = REQUESTS * scale;
+  try {
+    using sender = await connect(agent);
+    await sleep(STARTUP_MS * scale);
+    return await cpuPerOperation(agent.pid, count, async () => {
+      for (let i = 1; i <= count; i++) await Promise.all([sender.send(i), sleep(GAP_MS)]);
+    }, IDLE_MS * scale);
+  } finally {
+    await cluster.stop();
+  }
+}
+
+async function eventSender({ spec }: RunningAgent): Promise<Sender> {
+  const client = await PlainClient.connect(spec.host);
+  return {
+    send: (number) => client.call("event", { Name: "note", Payload: numbered(number), Coalesce: false }),
+    [Symbol.dispose]: () => client[Symbol.dispose](),
+  };
+}
+
+function pingSender({ name, spec }: RunningAgent): Sender {
+  const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
+  const buffer = new Uint8Array(65_536);
+  const to: Deno.NetAddr = { transport: "udp", hostname: spec.host, port: 7946 };
+  return {
+    send: (number) => Promise.all([socket.send(sealedPing(name, number, KEY), to), socket.receive(buffer)]),
+    [Symbol.dispose]: () => socket.close(),
+  };
+}
