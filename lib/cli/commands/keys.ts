@@ -60,7 +60,11 @@ export default defineCommand({
   ],
   flags: [
     keyFlag("install", "Add a key to all keyrings. Agents don't encrypt with it until you pass it to -use."),
-    keyFlag("use", "Make a key the primary key. If any running member is missing the key, nothing changes."),
+    keyFlag(
+      "use",
+      "Make a key the primary key. If any running member is missing the key, nothing changes. This check " +
+        "doesn't work for a member that has about 20 keys or more.",
+    ),
     keyFlag("remove", "Remove a key from all keyrings. The primary key cannot be removed."),
     flag("list", "bool", "", "List all keys, each with the number of members that have it."),
     ...RPC_FLAGS,
@@ -85,8 +89,11 @@ export default defineCommand({
       throw new CommandFailure(`\n${operation.failed}: ${answer.error}`);
     }
     ui.out(`==> ${operation.done}\n`);
-    if (isListing) ui.out(`\n${listing(answer)}\n`);
-    else {
+    if (isListing) {
+      ui.out(`\n${listing(answer)}\n`);
+      // A member adds a message to its list only if the list was truncated.
+      showWarnings(answer, ui, ". Remove old keys with 'serf keys -remove'");
+    } else {
       showWarnings(answer, ui);
       await warnOfAbsent(client, ui);
     }
@@ -100,10 +107,10 @@ function keyFlag(name: string, about: string): FlagSpec {
 /** The maximum number of members listed in a warning. */
 const NAMED_MAX = 10;
 
-/** Prints the warnings that members returned for a successful change. */
-function showWarnings({ messages }: KeyRequestResult, ui: Ui): void {
+/** Prints the warnings that members returned for a successful request. */
+function showWarnings({ messages }: KeyRequestResult, ui: Ui, advice = ""): void {
   for (const [message, same] of Map.groupBy(messages, ([, message]) => message)) {
-    ui.err(printable`Warning: ${same.map(([node]) => node).sort().join(", ")}: ${message}\n`);
+    ui.err(printable`Warning: ${same.map(([node]) => node).sort().join(", ")}: ${message}${advice}\n`);
   }
 }
 

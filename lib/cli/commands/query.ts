@@ -1,6 +1,7 @@
 /** Implements `serf query`, which sends a query to the cluster and prints the responses. */
 import type { QueryRecord } from "../../rpc/messages.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { PING_QUERY } from "../../serf/queries/internal_queries.ts";
 import { isHandlerFailure } from "../../serf/queries/request_faults.ts";
 import { type CommandContext, CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag, type ParsedFlags } from "../flags.ts";
@@ -86,8 +87,7 @@ export default defineCommand({
   const enough = enoughResponses(flags);
   const question = {
     name,
-    // Since 0.10.2, HashiCorp's agent refuses `_serf_ping` with an empty payload, but not with nil.
-    payload: payload.length === 0 ? null : payload,
+    payload: isNil(name, payload, flags) ? null : payload,
     filterNodes: flags.list("node") ?? [],
     filterTags: tags,
     requestAck: !(flags.bool("no-ack") ?? false),
@@ -105,6 +105,15 @@ export default defineCommand({
     () => withClient(context, (client) => show(client, question, enough, context)),
   );
 });
+
+/**
+ * Since 0.10.2, HashiCorp's agent tells nil from an empty payload, and passes the difference on to RPC clients. Like
+ * HashiCorp's command, this one sends nil if the user gave no payload. A ping is refused unless its payload is nil.
+ */
+function isNil(name: string, payload: Uint8Array, flags: ParsedFlags): boolean {
+  const isGiven = flags.rest.length > 1 || flags.text(PAYLOAD_FLAG.name) !== undefined;
+  return payload.length === 0 && (!isGiven || name === PING_QUERY);
+}
 
 /** @returns the number of responses after which the query ends; Infinity without `-first` and `-min`. */
 function enoughResponses(flags: ParsedFlags): number {

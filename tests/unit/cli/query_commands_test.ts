@@ -120,10 +120,24 @@ Deno.test("serf query prints acks and responses as they arrive, and removes one 
   equal(agent.closed, 1);
 });
 
-Deno.test("serf query sends nil if there is no payload, which HashiCorp's agent requires of _serf_ping", async () => {
-  const agent = answering("query", { records: [DONE] });
-  equal((await run(agent, "query", "_serf_ping")).code, 0);
-  equal(agent.bodyOf("query")?.["Payload"], null);
+Deno.test("serf query sends nil without a payload and for _serf_ping, and otherwise keeps an empty payload", async () => {
+  const cases = [
+    [["load"], null],
+    [["load", ""], 0],
+    [["-payload-file=/empty", "load"], 0],
+    [["_serf_ping"], null],
+    [["_serf_ping", ""], null],
+    [["-payload-file=/empty", "_serf_ping"], null],
+    // The agent must still get the chance to refuse this one.
+    [["_serf_ping", "x"], 1],
+  ];
+  for (const [args, length] of cases) {
+    const agent = answering("query", { records: [DONE] });
+    agent.fake.fileTexts["/empty"] = "";
+    equal((await run(agent, "query", ...args)).code, 0);
+    const { Payload } = agent.bodyOf("query");
+    equal(Payload === null ? null : Payload.length, length, JSON.stringify(args));
+  }
 });
 
 Deno.test("serf query: on a terminal, a response cannot send control characters or forge another response", async () => {
@@ -364,6 +378,17 @@ Deno.test("serf keys -list prints how many members have each key", async () => {
     out: "==> Asking all members for installed keys...\n==> Keys gathered, listing cluster keys...\n\n" +
       "long  [2/2]\nk     [1/2]\n",
     err: "",
+  });
+});
+
+Deno.test("serf keys -list warns on standard error if members could not list all their keys", async () => {
+  const truncated = "truncated key list response, showing first 17 of 24 keys";
+  const body = { ...KEY_REPLY, Keys: { k: 2 } };
+  const complete = await run(answering("list-keys", { body }), "keys", "-list");
+  const agent = answering("list-keys", { body: { ...body, Messages: { b: truncated, a: truncated } } });
+  deepEqual(await run(agent, "keys", "-list"), {
+    ...complete,
+    err: `Warning: a, b: ${truncated}. Remove old keys with 'serf keys -remove'\n`,
   });
 });
 
