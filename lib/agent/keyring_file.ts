@@ -24,9 +24,8 @@ export function readKeyringFile(path: string, files: Files): Uint8Array[] {
   const keys = readJsonFile("keyring", path, files, decodeTexts).map(decodeKey);
   if (keys.length === 0) throw new Error("Keyring file contains no keys");
   if (keys[0]!.length === 0) throw new Error("Failed to restore keyring: Empty primary key not allowed");
-  if (!keys.every((key) => isKeyLength(key.length))) {
-    throw new Error(`Failed to restore keyring: ${KEY_SIZE_TEXT}`);
-  }
+  const wrong = keys.findIndex((key) => !isKeyLength(key.length));
+  if (wrong >= 0) throw new Error(`Failed to restore keyring: ${KEY_SIZE_TEXT}. ${keyAdvice(wrong)}`);
   return keys;
 }
 
@@ -49,10 +48,17 @@ function decodeTexts(json: string): string[] {
   });
 }
 
-function decodeKey(text: string): Uint8Array {
+function decodeKey(text: string, index: number): Uint8Array {
   try {
     return decodeGoBase64(text);
   } catch (error) {
-    throw new Error(`Failed to decode key from keyring: ${errorText(error)}`, { cause: error });
+    throw new Error(`Failed to decode key from keyring: ${errorText(error)}. ${keyAdvice(index)}`, {
+      cause: error,
+    });
   }
+}
+
+/** Names the key by its position, because errors end up in logs. */
+function keyAdvice(index: number): string {
+  return `Correct key ${index + 1} in the list`;
 }

@@ -3,7 +3,7 @@
  * with string values. See interfaces.md 2.9.
  */
 import { SizeLimitError } from "../base/errors.ts";
-import { compareBytewise } from "../base/go_text.ts";
+import { compareBytewise, goQuote } from "../base/go_text.ts";
 import type { Files } from "../platform/platform.ts";
 import { TAGS_TOO_LONG_TEXT } from "../serf/options.ts";
 import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
@@ -69,7 +69,11 @@ function decodeTags(json: string): Map<string, string> {
   if (typeof value !== "object" || Array.isArray(value)) failUnmarshal(value, "map[string]string");
   const tags = new Map<string, string>();
   for (const [key, tag] of Object.entries(value as object)) {
-    if (tag !== null && typeof tag !== "string") failUnmarshal(tag, "string");
+    if (tag !== null && typeof tag !== "string") {
+      // No valid name is longer than all tags together may be.
+      const name = goQuote(key.slice(0, META_BYTES_MAX));
+      failUnmarshal(tag, "string", `. Put the value of the tag ${name} in double quotes`);
+    }
     tags.set(key, tag ?? "");
   }
   return tags;

@@ -56,9 +56,12 @@ function jsonKind(value: unknown): string {
   return typeof value === "boolean" ? "bool" : typeof value;
 }
 
-/** Throws Go's error for a value of the wrong type: `json: cannot unmarshal number into Go value of type string`. */
-export function failUnmarshal(value: unknown, goType: string): never {
-  throw new GoJsonError(`json: cannot unmarshal ${jsonKind(value)} into Go value of type ${goType}`);
+/**
+ * Throws Go's error for a value of the wrong type: `json: cannot unmarshal number into Go value of type string`.
+ * @param ending is appended to Go's text.
+ */
+export function failUnmarshal(value: unknown, goType: string, ending = ""): never {
+  throw new GoJsonError(`json: cannot unmarshal ${jsonKind(value)} into Go value of type ${goType}${ending}`);
 }
 
 function parsed(text: string, scanner: Scanner, cutOff: string): unknown {

@@ -1,5 +1,6 @@
 /** Turns JSON syntax errors into user-friendly messages. */
 import type { GoJsonError } from "./go_json.ts";
+import { adviceOnSyntax } from "./json_advice.ts";
 
 /** A fault in a JSON text. */
 export interface SyntaxFault {
@@ -25,10 +26,15 @@ export function describeSyntaxFault(json: string, { message, offset }: GoJsonErr
   };
 }
 
-/** Formats a fault for the end of an error message: ` (line 3: remove the trailing comma)`. */
+/**
+ * Formats a fault for the end of an error message: ` (line 3: remove the trailing comma)`, or
+ * ` (line 3). Add a comma before it`.
+ */
 export function syntaxAdvice(json: string, error: GoJsonError): string {
   const { line, text } = describeSyntaxFault(json, error);
   const isKnown = text === error.message;
   if (line === undefined) return isKnown ? "" : ` (${text})`;
-  return isKnown ? ` (line ${line})` : ` (line ${line}: ${text})`;
+  if (!isKnown) return ` (line ${line}: ${text})`;
+  const advice = adviceOnSyntax(text);
+  return advice === undefined ? ` (line ${line})` : ` (line ${line}). ${advice}`;
 }

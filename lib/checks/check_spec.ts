@@ -48,6 +48,10 @@ const THRESHOLD_MAX = 100;
 /** RFC 9110, 5.1. The excluded headers would change how the request ends. */
 const HEADER_NAME = /^(?!(?:connection|content-length|transfer-encoding)$)[\w!#$%&'*+.^`|~-]+$/i;
 
+/** An unencoded `/`, `#` or `?` in a password ends the URL's host part early. */
+const PASSWORD_ADVICE =
+  ". Special characters in a password must be percent-encoded, such as %2F for / and %23 for #";
+
 const DEFAULTS: CheckSpec = {
   name: "",
   tags: new Map(),
@@ -84,7 +88,8 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
       "An 'http://' or 'https://' URL. The check passes if a GET request returns a status from 200 to 299.",
     read(value) {
       const url = typeof value === "string" && /^https?:\/\//i.test(value) ? URL.parse(value) : null;
-      check(url !== null && url.port !== "0", 'a URL such as "http://127.0.0.1:8080/health"');
+      const advice = typeof value === "string" && value.includes("@") ? PASSWORD_ADVICE : "";
+      check(url !== null && url.port !== "0", `a URL such as "http://127.0.0.1:8080/health"${advice}`);
       return { kind: "http", target: url.href };
     },
   },

@@ -1,6 +1,7 @@
 /** Checks a single config file for invalid JSON, unknown keys and values of the wrong type. */
 import { errorText } from "../../base/error_text.ts";
 import { GoJsonError } from "../../base/go_json.ts";
+import { adviceOnSyntax } from "../../base/json_advice.ts";
 import { describeSyntaxFault } from "../../base/json_fault.ts";
 import { nearestWord } from "../../base/spelling.ts";
 import { adviceOnType } from "./advice.ts";
@@ -9,7 +10,6 @@ import { findConfigFaults } from "../../agent/config/config_decoder.ts";
 import { type ConfigValue, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 import { findDroppedText } from "../../agent/config/dropped_text.ts";
 import { KeyLines } from "../../agent/config/key_lines.ts";
-import { adviceOnSyntax } from "./syntax_advice.ts";
 
 /** The most errors to report for one file or list. A stray data file can have thousands, which would flood the log. */
 export const FINDINGS_MAX = 50;

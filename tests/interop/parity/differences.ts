@@ -137,6 +137,25 @@ const COMMANDS: readonly Difference[] = [
   ],
 ];
 
+/** What our agent appends to the errors about tags files and keyring files. */
+export const FILE_ADVICE: readonly Difference[] = [
+  [
+    "Our agent says how to correct the syntax of a tags or keyring file.",
+    /(?<=decode (?:tags|keyring) file: .* \(line \d+\))\. [A-Z].*$/gm,
+    "",
+  ],
+  [
+    "Our agent names a tag whose value is not a string.",
+    /(?<=decode tags file: .* of type string)\. Put the value of the tag ".*" in double quotes$/gm,
+    "",
+  ],
+  [
+    "Our agent gives the position of an invalid key.",
+    /(?<=(?:decode key from|restore) keyring: .*)\. Correct key \d+ in the list$/gm,
+    "",
+  ],
+];
+
 const STARTS: readonly Difference[] = [
   [
     "Only our agent says what to write in place of an unknown event.",
@@ -144,6 +163,7 @@ const STARTS: readonly Difference[] = [
     "",
   ],
   ["Only our agent says what a failed reload changes.", /^==> The agent keeps its old configuration\n/gm, ""],
+  ...FILE_ADVICE,
   [
     "Only our agent names the line in a tags or keyring file.",
     /(decode (?:tags|keyring) file: .*?) \(.*\)$/gm,

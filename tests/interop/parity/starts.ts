@@ -123,7 +123,9 @@ export const BAD_CONFIGS: readonly AgentCase[] = [
 ];
 
 export const BAD_FILES: readonly AgentCase[] = [
-  ...["", "{", "[]", '"x"', "3", '{"a":1}', '{"a":["x"]}', '{"a":"b"} x'].map((text): AgentCase => ({
+  ...["", "{", "[]", '"x"', "3", '{"a":1}', '{"a":["x"]}', '{"a":"b"} x', "{'a':'b'}"].map((
+    text,
+  ): AgentCase => ({
     args: [...PLACE, "-tags-file=t"],
     files: { t: text },
   })),

@@ -26,6 +26,8 @@ Deno.test("readTagsFile() reads tags; null means no tags", () => {
   equal(readTagsFile("/t", new FakeFiles()), undefined);
 });
 
+const QUOTE_A = 'into Go value of type string. Put the value of the tag "a" in double quotes';
+
 Deno.test("readTagsFile() rejects an invalid file with the cause", () => {
   const cases: readonly (readonly [json: string, cause: string])[] = [
     ['{"a":"b"} x', "invalid character 'x' after top-level value (line 1)"],
@@ -38,10 +40,22 @@ Deno.test("readTagsFile() rejects an invalid file with the cause", () => {
     ["[]", "json: cannot unmarshal array into Go value of type map[string]string"],
     ['"x"', "json: cannot unmarshal string into Go value of type map[string]string"],
     ["3", "json: cannot unmarshal number into Go value of type map[string]string"],
-    ['{"a":1}', "json: cannot unmarshal number into Go value of type string"],
-    ['{"a":true}', "json: cannot unmarshal bool into Go value of type string"],
-    ['{"a":["x"]}', "json: cannot unmarshal array into Go value of type string"],
-    ['{"a":{"x":1}}', "json: cannot unmarshal object into Go value of type string"],
+    ['{"b":"1","a":1}', `json: cannot unmarshal number ${QUOTE_A}`],
+    ['{"a":true}', `json: cannot unmarshal bool ${QUOTE_A}`],
+    ['{"a":["x"]}', `json: cannot unmarshal array ${QUOTE_A}`],
+    ['{"a":{"x":1}}', `json: cannot unmarshal object ${QUOTE_A}`],
+    [
+      '{"a\\n":1}',
+      'json: cannot unmarshal number into Go value of type string. Put the value of the tag "a\\n" in double quotes',
+    ],
+    [
+      "{\u201ca\u201d: \u201cb\u201d}",
+      `invalid character '\xe2' looking for beginning of object key string (line 1). Use straight double quotes (")`,
+    ],
+    [
+      '{"a":"b"\n"c":"d"}',
+      `invalid character '"' after object key:value pair (line 2). Add a comma before it`,
+    ],
   ];
   for (const [json, cause] of cases) {
     const message = `Failed to decode tags file: ${cause}`;
@@ -95,12 +109,24 @@ Deno.test("readKeyringFile() rejects an invalid file with the cause", () => {
     ["", "Failed to decode keyring file: unexpected end of JSON input (the file is empty)"],
     [KEY16, 'Failed to decode keyring file: it has only a key. Write it as a list: ["KEY"]'],
     ["[1]", "Failed to decode keyring file: json: cannot unmarshal number into Go value of type string"],
-    ['["!!"]', "Failed to decode key from keyring: illegal base64 data at input byte 0"],
-    ['["AAAA"]', size],
+    [
+      '["!!"]',
+      "Failed to decode key from keyring: illegal base64 data at input byte 0. Correct key 1 in the list",
+    ],
+    [
+      `["${KEY16}","${KEY24}","${KEY16} "]`,
+      "Failed to decode key from keyring: illegal base64 data at input byte 24. Correct key 3 in the list",
+    ],
+    [
+      `[\n\u201c${KEY16}\u201d]`,
+      `Failed to decode keyring file: invalid character '\xe2' looking for beginning of value (line 2). ` +
+      'Use straight double quotes (")',
+    ],
+    ['["AAAA"]', `${size}. Correct key 1 in the list`],
     ['[""]', "Failed to restore keyring: Empty primary key not allowed"],
     ["[null]", "Failed to restore keyring: Empty primary key not allowed"],
-    [`["${KEY16}","AAAA"]`, size],
-    [`["${KEY16}",null]`, size],
+    [`["${KEY16}","AAAA"]`, `${size}. Correct key 2 in the list`],
+    [`["${KEY16}",null]`, `${size}. Correct key 2 in the list`],
   ];
   for (const [json, message] of cases) {
     throws(() => readKeyringFile("/k", new FakeFiles({ "/k": json })), { message }, json);

@@ -57,6 +57,17 @@ Deno.test("serf validate says what is wrong with a check", async () => {
   equal(await validate({ checks: [WEB, { tags: { db: "" }, TCP: "[::1]:80", http: null }] }), "");
 });
 
+Deno.test("serf validate advises percent-encoding a password in a refused URL, and never shows the password", async () => {
+  const validateUrl = (special: string) =>
+    validate({ checks: [{ tags: { web: "80" }, http: `http://me:hunter${special}two@localhost/` }] });
+  for (const special of ["/", "#", "?"]) {
+    const text = await validateUrl(special);
+    match(text, /must be a URL such as "\S+"\. Special characters in a password must be percent-encoded/);
+    equal(/hunter|two/.test(text), false, text);
+    equal(await validateUrl(encodeURIComponent(special)), "");
+  }
+});
+
 Deno.test("serf validate rejects checks whose tags are too large together, or whose tags or names conflict", async () => {
   const long = (key: string) => ({ ...WEB, tags: { [key]: "x".repeat(200) } });
   match(
