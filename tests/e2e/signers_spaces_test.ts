@@ -1,7 +1,11 @@
 /** Compares the warnings about a signers file with what the real `ssh-keygen` accepts. */
-import { findSignersProblem } from "../../lib/handlers/signatures/signers_file.ts";
+import {
+  findSignersProblem,
+  findSignersWarning,
+  readSignersFile,
+} from "../../lib/handlers/signatures/signers_file.ts";
 import { DenoFiles } from "../../lib/platform/files/deno_files.ts";
-import { equal, match, ok } from "../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { inFolder, shell } from "../support/installation.ts";
 
 const SIGN =
@@ -21,7 +25,7 @@ function* withSpecialSpace(line: string) {
   }
 }
 
-Deno.test("e2e: a special space in a signers file gets a warning only if ssh-keygen skips the line", () =>
+Deno.test("e2e: a special space in a signers file gets a warning if ssh-keygen skips the line, or takes it for part of a name", () =>
   inFolder(async (cwd) => {
     await shell(cwd, SIGN);
     const key = (await Deno.readTextFile(`${cwd}/key.pub`)).trim();
@@ -33,13 +37,34 @@ Deno.test("e2e: a special space in a signers file gets a warning only if ssh-key
     const counts = { accepted: 0, skipped: 0 };
     for (const line of lines.flatMap((line) => [...withSpecialSpace(line)])) {
       await Deno.writeTextFile(`${cwd}/signers`, `${line}\n`);
-      const { success } = await new Deno.Command("sh", { args: ["-c", VERIFY], cwd }).output();
+      const { success, stdout } = await new Deno.Command("sh", { args: ["-c", VERIFY], cwd }).output();
       const problem = findSignersProblem(`${cwd}/signers`, new DenoFiles());
       if (success) equal(problem, undefined, JSON.stringify(line));
       else match(problem ?? "", /has a no-break space/, JSON.stringify(line));
+      const warning = findSignersWarning(`${cwd}/signers`, new DenoFiles());
+      const isInName = /[\u00a0\u3000]/.test(new TextDecoder().decode(stdout));
+      if (isInName) match(warning ?? "", /special space in its name/, JSON.stringify(line));
+      else equal(warning, problem, JSON.stringify(line));
       counts[success ? "accepted" : "skipped"]++;
     }
     ok(counts.accepted > 20 && counts.skipped > 20, JSON.stringify(counts));
+  }));
+
+Deno.test("e2e: a no-break space that disables an expiry date gets a warning, which ranks below a skipped line", () =>
+  inFolder(async (cwd) => {
+    const line = (space: string) => `echo 'anna${space}valid-before="20200101"' "$(cat key.pub)" >signers`;
+    await shell(cwd, `${SIGN}; ${line(" ")}; ! { ${VERIFY}; }`);
+    const warning = () => findSignersWarning(`${cwd}/signers`, new DenoFiles());
+    equal(warning(), undefined);
+    await shell(cwd, `${line("\u00a0")}; ${VERIFY}`);
+    match(warning(), /^line 1 of .* special space in its name, .* Replace it with an ordinary space$/);
+    // Rejections quote this field, and each entry's mistake.
+    const file = readSignersFile(`${cwd}/signers`, new DenoFiles());
+    deepEqual([file.warning, file.entries[0].mistake], [undefined, undefined]);
+    await shell(cwd, "echo nonsense >>signers");
+    match(warning(), /^line 2 of .* is malformed/);
+    await shell(cwd, `echo '"anna\u00a0smith"' "$(cat key.pub)" >signers; ${VERIFY}`);
+    equal(warning(), undefined);
   }));
 
 Deno.test("e2e: zero bytes at the end of a signers file are not mistaken for UTF-16", () =>

@@ -1,12 +1,12 @@
 /** Validates each handler's `signers` setting, which names a file of public keys that may sign deployments. */
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import { findSignersProblem } from "../../handlers/signatures/signers_file.ts";
+import { findSignersWarning } from "../../handlers/signatures/signers_file.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { ConfigError, WARNING_PREFIX } from "../../support/config_error.ts";
 
 /**
- * Warns about invalid `signers` files. The agent still starts, but the affected handlers reject every deployment until
- * the file is fixed.
+ * Warns about invalid `signers` files. The agent still starts, but the affected handlers may reject every deployment
+ * until the file is fixed.
  * @throws {ConfigError} if a handler sets `signers` on Windows.
  */
 export function checkSigners(
@@ -22,7 +22,7 @@ export function checkSigners(
     );
   }
   for (const path of paths) {
-    const problem = findSignersProblem(path, platform.files);
+    const problem = findSignersWarning(path, platform.files);
     if (problem !== undefined) notice(`${WARNING_PREFIX}${problem}`);
   }
   const unsigned = handlers.filter(({ files, signers }) => files && signers === undefined);

@@ -17,6 +17,9 @@ const SPECIAL_SPACE = /(?! )\p{Zs}/u;
 /** In UTF-16, which Windows PowerShell writes, every ASCII character has a zero byte next to it. */
 const UTF16_TEXT = /(?:[ -~\r\n]\0){2}/;
 const FORMAT_ADVICE = "Write each line as: NAME ssh-ed25519 AAAA...";
+const NAME_SPACE_TEXT =
+  "has a no-break space or another special space in its name, so an option after that space " +
+  "has no effect. Replace it with an ordinary space";
 /** An option whose quoted value has been emptied. */
 const OPTION = /^(?:cert-authority|(?:namespaces|valid-after|valid-before)="")$/i;
 
@@ -33,12 +36,15 @@ export interface SignersFile {
   readonly entries: readonly Entry[];
   /** Describes the first malformed line. `ssh-keygen` skips such lines, and still accepts the other keys. */
   readonly warning: string | undefined;
+  /** Describes the first line with a special space in an unquoted name. `ssh-keygen` accepts such lines. */
+  readonly nameWarning: string | undefined;
 }
 
 /** @throws {SignatureError} if the file is unreadable or has no valid line. */
 export function readSignersFile(path: string, files: Pick<Files, "readText">): SignersFile {
   const entries: Entry[] = [];
   let warning: string | undefined;
+  let nameWarning: string | undefined;
   const contents = readText(path, files);
   const hasUtf16 = UTF16_TEXT.test(contents);
   for (const [index, text] of contents.split("\n").entries()) {
@@ -55,8 +61,9 @@ export function readSignersFile(path: string, files: Pick<Files, "readText">): S
     const mistake = problem && `${place} ${problem}`;
     if (key) entries.push({ principals: (quoted ?? bare!).split(","), key, mistake });
     warning ??= mistake;
+    if (hasSpecialSpaceInName(text)) nameWarning ??= `${place} ${NAME_SPACE_TEXT}`;
   }
-  if (entries.length > 0) return { path, entries, warning };
+  if (entries.length > 0) return { path, entries, warning, nameWarning };
   throw new SignatureError(warning ?? `the signers file ${path} lists no keys. ${FORMAT_ADVICE}`);
 }
 
@@ -78,6 +85,10 @@ function findSpecialSpace(line: string): string | undefined {
   const fields = line.slice(start, key.index + key[0].length + 1).replace(QUOTED, "");
   if (!SPECIAL_SPACE.test(fields)) return undefined;
   return "has a no-break space or another special space. Replace it with an ordinary space";
+}
+
+function hasSpecialSpaceInName(line: string): boolean {
+  return SPECIAL_SPACE.test(FIRST_FIELD.exec(line)![0].replace(QUOTED, ""));
 }
 
 /** @param text everything between the names and the key. `ssh-keygen` parses all of it as options. */
@@ -102,6 +113,11 @@ export function findSignersProblem(path: string, files: Pick<Files, "readText">)
   } catch (error) {
     return errorText(error);
   }
+}
+
+/** Like {@linkcode findSignersProblem}, but if no line is skipped, also reports one that may allow more than it seems to. */
+export function findSignersWarning(path: string, files: Pick<Files, "readText">): string | undefined {
+  return findSignersProblem(path, files) ?? attempt(() => readSignersFile(path, files).nameWarning);
 }
 
 /** The entries whose key appears in an armored signature, as the signer or as a certificate's authority. */
