@@ -9,3 +9,7 @@ Deno.test("released: rollbacks follow the deployment rules in random histories w
     "upgrade",
   );
 });
+
+Deno.test("released: a rollback warns if a failed rollback's version stays retained while a member is away", async () => {
+  await assertSeeds(1798966886, 1, ["rule taken-back"], "upgrade");
+});

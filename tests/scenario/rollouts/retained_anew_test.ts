@@ -133,6 +133,56 @@ releaseScenario(
   },
 );
 
+const STILL_RETAINED = /^Warning: v2 is still retained from an earlier rollback, .* with -retain$/m;
+
+/** The rollback to v2 fails on w1, which never had it, but retains it because it works on w2. */
+async function retainByFailedRollback(fleet, w1) {
+  await fleet.retain("v1");
+  await fleet.leave(w1);
+  await fleet.retain("v2", "v3");
+  await fleet.start(w1);
+  fleet.world.release("v2", { crashMs: 0, hosts: [w1.name] });
+  match((await fleet.rollBackTo("v2", "-max-failures=1", "-min-healthy=0")).output, /\. Retained/);
+}
+
+releaseScenario(
+  "A rollback warns if a failed rollback's version stays retained for a host that is away, and its advice works",
+  webHosts(2),
+  async (fleet, w1, w2) => {
+    await retainByFailedRollback(fleet, w1);
+    await fleet.leave(w2);
+    const { exitCode, output } = await fleet.rollBack();
+    equal(exitCode, 0);
+    match(output, STILL_RETAINED);
+    await fleet.endsOn({ w1: "v1" }, "v2");
+    match((await fleet.rollBack()).output, STILL_RETAINED);
+    await fleet.rollOut("v1", "-retain");
+    await fleet.endsOn({ w1: "v1" }, "v1");
+  },
+);
+
+releaseScenario(
+  "A rollback does not warn about a failed rollback's version if it replaces that version",
+  webHosts(2),
+  async (fleet, w1, w2) => {
+    await retainByFailedRollback(fleet, w1);
+    await fleet.leave(w2);
+    await fleet.world.run(fleet.lb, "force-leave -prune w2");
+    await fleet.world.pass(5_000);
+    equal((await fleet.rollBack()).output.includes("still retained"), false);
+    await fleet.endsOn({ w1: "v1" }, "v1");
+  },
+);
+
+releaseScenario(
+  "A rollback of one host does not warn about a retained version that the other hosts run",
+  webHosts(2),
+  async (fleet, w1) => {
+    await retainByFailedRollback(fleet, w1);
+    equal((await fleet.rollBack("-node=w1")).output.includes("still retained"), false);
+  },
+);
+
 const LARGE_EVENTS = { options: { user_event_size_limit: 2_048 } };
 
 // A plan omits long payloads.

@@ -100,8 +100,9 @@ export class RollbackRules {
 
   /**
    * It retains only a version that a host has begun. After a success on all hosts, none has left the retained one. The
-   * two exceptions both require a warning about that value: a host has forgotten its run of the retained version, or an
-   * automatic rollback (whose command always fails) leaves the hosts on different versions.
+   * three exceptions all require a warning about that value: a host has forgotten its run of the retained version, an
+   * automatic rollback (whose command always fails) leaves the hosts on different versions, or a host is away that an
+   * earlier rollback may have given the version.
    */
   #value(command: Command): void {
     const { valueBefore, valueBeforeMs, valueAfter, startMs, endMs } = command;
@@ -120,11 +121,21 @@ export class RollbackRules {
     const hasWarned = command.output.includes(`'${valueAfter}' is still retained`);
     const versions = new Set(this.world.hosts.flatMap((host) => lastRunOf(host, endMs)?.payload ?? []));
     if (hasWarned && versions.size > 1 && this.#triggerOf(command) !== undefined) return;
+    if (this.#warnsOfFailedRollback(command, valueAfter)) return;
     const wasLeft = runs.some(({ host, agent }) => {
       const left = lastRunOf(host, startMs);
       return left?.payload === valueAfter && !(hasWarned && isForgotten(left, agent));
     });
     this.#expect(command, "taken-back", isKept || !wasLeft, `leaves ${valueAfter} retained`);
+  }
+
+  /** True if a failed rollback named the value, a host is away, and the command says that the value stays retained. */
+  #warnsOfFailedRollback({ startMs, endMs, output }: Command, value: string): boolean {
+    const wasNamed = this.#commands.some((each) =>
+      each.isRollback && each.startMs < startMs && each.payload === value && each.exitCode !== 0
+    );
+    return wasNamed && this.world.hosts.some(({ up }) => !up.always(startMs, endMs)) &&
+      output.includes(`Warning: ${value} is still retained from an earlier rollback`);
   }
 
   /** A rollback that is repeated after its success changes no version. */
