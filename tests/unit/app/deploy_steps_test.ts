@@ -255,6 +255,20 @@ testHost(
   },
 );
 
+testHost("an upload that was cut off at any point fails, and the running version stays", async (host) => {
+  await host.deploy(await host.pack("v1"));
+  const v2 = await host.pack("v2", { edit: "head -c 300000 /dev/urandom >data" });
+  const whole = await Deno.readFile(`${v2.directory}/app.tar.gz`);
+  await host.takeLog();
+  // The last 8 bytes are gzip's checksum and length, so the last three cuts leave every file intact.
+  for (const end of [1, 2, 10, 512, 4_096, 65_536, 262_144, -100, -8, -4, -1]) {
+    await Deno.writeFile(`${v2.directory}/app.tar.gz`, whole.subarray(0, end));
+    match(await host.refusal(v2), /^tar failed |^The archive has no Procfile/m, `cut at ${end}`);
+    equal(await host.runWeb(), "v1");
+  }
+  deepEqual([await host.unpacked(), await host.takeLog()], [["v1"], []]);
+});
+
 testHost("an archive is refused if it is truncated or has no usable Procfile", async (host) => {
   for (
     const edit of [
