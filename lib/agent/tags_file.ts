@@ -69,11 +69,7 @@ function decodeTags(json: string): Map<string, string> {
   if (typeof value !== "object" || Array.isArray(value)) failUnmarshal(value, "map[string]string");
   const tags = new Map<string, string>();
   for (const [key, tag] of Object.entries(value as object)) {
-    if (tag !== null && typeof tag !== "string") {
-      // No valid name is longer than all tags together may be.
-      const name = goQuote(key.slice(0, META_BYTES_MAX));
-      failUnmarshal(tag, "string", `. Put the value of the tag ${name} in double quotes`);
-    }
+    if (tag !== null && typeof tag !== "string") failUnmarshal(tag, "string", valueAdvice(key, tag));
     tags.set(key, tag ?? "");
   }
   return tags;
@@ -85,4 +81,13 @@ function goString(text: string): string {
     /[<>&\u2028\u2029]/g,
     (char) => "\\u" + char.charCodeAt(0).toString(16).padStart(4, "0"),
   );
+}
+
+/** A nested value usually comes from copying a config file's `{"tags": {...}}`, which quotes would not fix. */
+function valueAdvice(key: string, value: unknown): string {
+  // No valid name is longer than all tags together may be.
+  const name = goQuote(key.slice(0, META_BYTES_MAX));
+  return typeof value === "object"
+    ? `. The value of the tag ${name} cannot be nested. Write the file as {"NAME": "VALUE"}`
+    : `. Put the value of the tag ${name} in double quotes`;
 }

@@ -146,7 +146,7 @@ export const FILE_ADVICE: readonly Difference[] = [
   ],
   [
     "Our agent names a tag whose value is not a string.",
-    /(?<=decode tags file: .* of type string)\. Put the value of the tag ".*" in double quotes$/gm,
+    /(?<=decode tags file: .* of type string)\. (?:Put the|The) value of the tag ".*$/gm,
     "",
   ],
   [

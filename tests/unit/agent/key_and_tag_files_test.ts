@@ -27,6 +27,8 @@ Deno.test("readTagsFile() reads tags; null means no tags", () => {
 });
 
 const QUOTE_A = 'into Go value of type string. Put the value of the tag "a" in double quotes';
+const NESTED_A =
+  'into Go value of type string. The value of the tag "a" cannot be nested. Write the file as {"NAME": "VALUE"}';
 
 Deno.test("readTagsFile() rejects an invalid file with the cause", () => {
   const cases: readonly (readonly [json: string, cause: string])[] = [
@@ -42,8 +44,8 @@ Deno.test("readTagsFile() rejects an invalid file with the cause", () => {
     ["3", "json: cannot unmarshal number into Go value of type map[string]string"],
     ['{"b":"1","a":1}', `json: cannot unmarshal number ${QUOTE_A}`],
     ['{"a":true}', `json: cannot unmarshal bool ${QUOTE_A}`],
-    ['{"a":["x"]}', `json: cannot unmarshal array ${QUOTE_A}`],
-    ['{"a":{"x":1}}', `json: cannot unmarshal object ${QUOTE_A}`],
+    ['{"a":["x"]}', `json: cannot unmarshal array ${NESTED_A}`],
+    ['{"a":{"x":1}}', `json: cannot unmarshal object ${NESTED_A}`],
     [
       '{"a\\n":1}',
       'json: cannot unmarshal number into Go value of type string. Put the value of the tag "a\\n" in double quotes',
