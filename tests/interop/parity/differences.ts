@@ -40,6 +40,12 @@ const DENO_VERSION: Difference = [
   "0.0.0",
 ];
 
+const NO_NAME_SERVER: Difference = [
+  "If no name server answers, a build with Deno 2.9 says so, but one with Deno 2.4 cannot tell.",
+  /(?<=lookup (?:x|\S+\.invalid): )Temporary failure in name resolution/g,
+  "no such host",
+];
+
 /** Differences between two runs or builds of the same program. */
 export const RUNS: Differences = {
   commands: [
@@ -58,11 +64,7 @@ export const RUNS: Differences = {
   ],
   starts: [
     ...EVERY_RUN,
-    [
-      "If no name server answers, a build with Deno 2.9 says so, but one with Deno 2.4 cannot tell.",
-      /(?<=lookup \S+\.invalid: )Temporary failure in name resolution/g,
-      "no such host",
-    ],
+    NO_NAME_SERVER,
     [
       "A member that pings our agent during its join is joined as well.",
       / *TIME \[INFO\] serf: Joining .*, which lists this node as a member\n/g,
@@ -81,6 +83,7 @@ export const RUNS: Differences = {
   ],
   records: [
     DENO_VERSION,
+    NO_NAME_SERVER,
     ...EVERY_RUN,
     ["Each agent has an address of its own: as bytes, and as text.", /7f0015/g, "7f0014"],
     ["Each agent has an address of its own: as bytes, and as text.", /127\.0\.21\./g, "127.0.20."],
