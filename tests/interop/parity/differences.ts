@@ -149,7 +149,7 @@ export const FILE_ADVICE: readonly Difference[] = [
   ],
   [
     "Our agent names a tag whose value is not a string.",
-    /(?<=decode tags file: .* of type string)\. (?:Put the|The) value of the tag ".*$/gm,
+    /(?<=decode tags file: .* of type string)\. (?:Put the value of the tag ".*" in double quotes|The value of the tag ".*" cannot be nested\. Write the file as \{"NAME": "VALUE"\})$/gm,
     "",
   ],
   [
