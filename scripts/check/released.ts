@@ -22,6 +22,7 @@ export const RELEASES = {
   "1.11.0": "21a75bd9",
   "1.11.1": "f4612e3c",
   "1.11.2": "6014bca4",
+  "1.11.3": "d05856ca",
 } as const;
 
 /** The commit of the latest release. */

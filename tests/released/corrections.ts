@@ -1,10 +1,10 @@
 /** What the program does otherwise than the released version, on purpose. Everything else must stay as it was. */
-import { type Differences, FILE_ADVICE, RUNS } from "../interop/parity/differences.ts";
+import { type Differences, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
 export const CORRECTIONS: Differences = {
   commands: [...RUNS.commands],
-  starts: [...RUNS.starts, ...FILE_ADVICE],
+  starts: [...RUNS.starts],
   records: [...RUNS.records],
 };
 

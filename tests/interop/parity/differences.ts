@@ -141,7 +141,7 @@ const COMMANDS: readonly Difference[] = [
 ];
 
 /** What our agent appends to the errors about tags files and keyring files. */
-export const FILE_ADVICE: readonly Difference[] = [
+const FILE_ADVICE: readonly Difference[] = [
   [
     "Our agent says how to correct the syntax of a tags or keyring file.",
     /(?<=decode (?:tags|keyring) file: .* \(line \d+\))\. [A-Z].*$/gm,
