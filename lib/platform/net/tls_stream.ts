@@ -4,7 +4,7 @@
  */
 import { on, once } from "node:events";
 import { connect as connectTcp } from "node:net";
-import { connect as connectTls } from "node:tls";
+import { checkServerIdentity, connect as connectTls, type PeerCertificate, type TLSSocket } from "node:tls";
 import { parseIp } from "../../base/address.ts";
 import { errorText } from "../../base/error_text.ts";
 import type { StreamConnection, StreamListener } from "../platform.ts";
@@ -15,7 +15,13 @@ import { listenStream } from "./deno_stream.ts";
 const LOOPBACK = "127.0.0.1";
 /** How long to wait after the connection closes for the TLS socket to report a more specific error. */
 const ERROR_WAIT_MS = 100;
-const SELF_SIGNED_ADVICE = ". Make the certificate with CA:FALSE, or sign it with a separate authority";
+/** The advice for an error whose text contains the key. */
+const ADVICE: Readonly<Record<string, string>> = {
+  "CaUsedAsEndEntity": "Make the certificate with CA:FALSE, or sign it with a separate authority",
+  // Deno 2.9 gives this text for both causes.
+  "unable to verify the first certificate":
+    "Check whether it has expired, or whether its authority or an intermediate certificate is missing",
+};
 
 /**
  * See `Platform.startTls`.
@@ -38,7 +44,9 @@ export async function startTls(connection: StreamConnection, options: TlsOptions
     ...(parseIp(host) === undefined && { servername: host }),
     rejectUnauthorized: !skipsVerify,
     ...(authorities && { ca: authorities }),
+    checkServerIdentity: identityError,
   });
+  skipIssuers(socket);
   const close = () => {
     connection.close();
     socket.destroy();
@@ -63,10 +71,29 @@ export async function startTls(connection: StreamConnection, options: TlsOptions
   };
 }
 
+/**
+ * After it has verified the chain, Deno 2.9 calls `getPeerCertificate(true)` to compare the names. That call parses
+ * every issuer again, outside any of our `try` blocks: it throws on a damaged certificate, and loops forever on two
+ * that signed each other. The names are in the server's own certificate, so the issuers aren't needed.
+ */
+function skipIssuers(socket: TLSSocket): void {
+  const { getPeerCertificate } = socket;
+  Object.assign(socket, { getPeerCertificate: () => getPeerCertificate.call(socket, false) });
+}
+
+/** Deno 2.9 throws if an alternative name contains a quotation mark. Uncaught, that would stop the process. */
+function identityError(host: string, certificate: PeerCertificate): Error | undefined {
+  try {
+    return checkServerIdentity(host, certificate);
+  } catch (cause) {
+    return new Error(errorText(cause), { cause });
+  }
+}
+
 function fail(cause: unknown): never {
   const text = errorText(cause).trim();
-  const advice = text.includes("CaUsedAsEndEntity") ? SELF_SIGNED_ADVICE : "";
-  throw new Error(`TLS: ${text}${advice}`, { cause });
+  const advice = Object.entries(ADVICE).find(([sign]) => text.includes(sign))?.[1];
+  throw new Error(`TLS: ${text}${advice === undefined ? "" : `. ${advice}`}`, { cause });
 }
 
 /**

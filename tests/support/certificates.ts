@@ -1,0 +1,77 @@
+/** Makes X.509 v3 certificates with `openssl`. */
+import { runCommand } from "../lab/agents.ts";
+import { equal } from "./assert.ts";
+
+/** Only `openssl ca` can set both dates in OpenSSL 3.0, and it needs this configuration. */
+const CONFIGURATION = `[ca]
+default_ca = test
+[test]
+database = index
+new_certs_dir = .
+rand_serial = yes
+unique_subject = no
+default_md = sha256
+policy = policy
+[policy]
+commonName = supplied
+`;
+
+export interface Certificate {
+  /** The path of the PEM file. */
+  readonly path: string;
+  readonly pem: string;
+  readonly keyPath: string;
+  readonly key: string;
+}
+
+interface Options {
+  /** Without an issuer, the certificate is self-signed. */
+  readonly issuer?: Certificate;
+  /** Reuses the key of this certificate. */
+  readonly keyOf?: Certificate;
+  /** The certificate was valid for the year 2020. */
+  readonly isExpired?: boolean;
+}
+
+export class Certificates {
+  readonly directory: string = Deno.makeTempDirSync();
+  #count = 0;
+
+  constructor() {
+    Deno.writeTextFileSync(`${this.directory}/ca.cnf`, CONFIGURATION);
+    Deno.writeTextFileSync(`${this.directory}/index`, "");
+  }
+
+  authority(name: string, options: Options = {}): Promise<Certificate> {
+    return this.#issue(name, "basicConstraints=critical,CA:TRUE", options);
+  }
+
+  /** @param names the alternative names, in OpenSSL's syntax. */
+  server(options: Options, names = "DNS:localhost"): Promise<Certificate> {
+    return this.#issue("server", `basicConstraints=CA:FALSE\nsubjectAltName=${names}`, options);
+  }
+
+  async #issue(
+    name: string,
+    extensions: string,
+    { issuer, keyOf, isExpired }: Options,
+  ): Promise<Certificate> {
+    const path = `${this.directory}/${++this.#count}.pem`;
+    const keyPath = keyOf?.keyPath ?? `${path}.key`;
+    const key = keyOf ? `-key ${keyPath}` : `-newkey ec -pkeyopt group:P-256 -nodes -keyout ${keyPath}`;
+    const signer = issuer
+      ? `-cert ${issuer.path} -keyfile ${issuer.keyPath}`
+      : `-selfsign -keyfile ${keyPath}`;
+    await Deno.writeTextFile(`${path}.ext`, extensions);
+    const script = `openssl req -new ${key} -subj /CN=${name} -out ${path}.csr &&
+      openssl ca -batch -notext -config ca.cnf ${signer} -extfile ${path}.ext -in ${path}.csr -out ${path} \
+        -startdate 20200101000000Z -enddate ${isExpired ? 2021 : 2099}0101000000Z`;
+    const { code, stderr } = await runCommand("/bin/sh", ["-c", script], { cwd: this.directory });
+    equal(code, 0, stderr);
+    return { path, pem: await Deno.readTextFile(path), keyPath, key: await Deno.readTextFile(keyPath) };
+  }
+
+  [Symbol.dispose](): void {
+    Deno.removeSync(this.directory, { recursive: true });
+  }
+}
