@@ -8,6 +8,7 @@ import { createPorts } from "./deno_ports.ts";
 import { listenStream } from "./net/deno_stream.ts";
 import { FaultHook } from "./faults.ts";
 import { readOpenFiles, systemMonotonicUs, trimHeap } from "./process/c_library.ts";
+import { keepExitStatuses } from "./process/ignored_signals.ts";
 import type { Platform } from "./platform.ts";
 import { isScriptRunning } from "./process/running_script.ts";
 
@@ -63,6 +64,7 @@ export function createPlatform(): Platform {
     },
     openMulticast: async (options, listener) =>
       (await import("./net/deno_multicast.ts")).openMulticast(options, listener, faults),
+    keepExitStatuses,
     onFault: (listener) => faults.listen(listener),
     onStall: (listener) => {
       clock.onStall = listener;

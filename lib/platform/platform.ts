@@ -407,6 +407,11 @@ export interface Platform {
    */
   onSignal(name: SignalName, listener: () => void): () => void;
   /**
+   * Stops ignoring SIGCHLD, if the process inherited that from its parent. While the signal is ignored, the kernel
+   * discards the exit status of every child. This affects the whole process, so the library must not call it.
+   */
+  keepExitStatuses(): void;
+  /**
    * Sets the listener for errors that callbacks of the clock and of the sockets throw. Without a listener, such an
    * error ends the program.
    */

@@ -1,5 +1,5 @@
 /** Commands that start with ignored signals, as under `nohup` or in a script's background job. CI runs this on both runtimes. */
-import { deepEqual, equal, ok } from "../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { eventually, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
 import { isScript, testOurs } from "../lab/binaries.ts";
 import { signalsIn } from "../support/process_facts.ts";
@@ -109,4 +109,35 @@ testOurs("e2e: an agent handles signals that were ignored, and its handlers do n
     agent.signal("SIGTERM");
     equal(await agent.ended(), 1);
   });
+});
+
+testOurs("e2e: handlers and command checks work if the agent's parent ignores SIGCHLD", async (ours) => {
+  const [rpc, config] = ["-rpc-addr=127.0.131.5:7373", await Deno.makeTempFile()];
+  const checks = [0, 3].map((code) => ({
+    tags: { [`exit${code}`]: "" },
+    command: `exit ${code}`,
+    timeout: "1m",
+  }));
+  await Deno.writeTextFile(config, JSON.stringify({ checks, event_handlers: ["query:ask=echo answer"] }));
+  // dash's `trap` cannot ignore this signal.
+  const args = [
+    "--ignore-signal=CHLD,HUP",
+    ours,
+    "agent",
+    "-bind=127.0.131.5",
+    rpc,
+    `-config-file=${config}`,
+  ];
+  const agent = new RunningChild("/usr/bin/env", args, "/");
+  try {
+    ok(await agent.until("The check 'exit3' fails"));
+    match(agent.stdout, /The check 'exit3' fails: exit status 3/);
+    ok(await agent.until("The check 'exit0' passes"));
+    match((await runCommand(ours, ["query", rpc, "-timeout=1h", "ask"])).stdout, /Response from .*: answer/);
+    // Deno sometimes installs a handler by itself, and then only the first command fails.
+    ok(!agent.stdout.includes("No child processes"), agent.stdout);
+  } finally {
+    await agent.kill();
+    await Deno.remove(config);
+  }
 });

@@ -73,6 +73,7 @@ export default defineCommand<Platform>(
   async ({ flags, platform }) => {
     // Install the signal handlers before loading the agent's code. Otherwise, an early SIGHUP would kill the process.
     const signals = new SignalWatch(platform);
+    platform.keepExitStatuses();
     const commandLine = readCommandLine(flags);
     const { runAgent } = await import("../../daemon/run_agent.ts");
     return await runAgent(commandLine, platform, signals);

@@ -13,6 +13,7 @@ import { C_LIBRARIES, MACOS_C_LIBRARY } from "./c_library_paths.ts";
 
 /** The signals that Deno takes over. Their numbers are the same on Linux and macOS. */
 const SIGNALS = [["SIGHUP", 1], ["SIGINT", 2], ["SIGTERM", 15]] as const;
+const LINUX_SIGCHLD = 17;
 
 /** Exported for the static build, which links each of these functions into the executable. */
 export const FUNCTIONS = { sigaction: { parameters: ["i32", "buffer", "buffer"], result: "i32" } } as const;
@@ -80,6 +81,17 @@ export function removeSignalListener(signal: Deno.Signal, listener: () => void):
 /** Counts only the listeners from {@linkcode addSignalListener}. */
 export function hasListener(signal: Deno.Signal): boolean {
   return (listeners.get(signal)?.size ?? 0) > 0;
+}
+
+/**
+ * See `Platform.keepExitStatuses`. Deno installs a handler for a signal's first listener, and never removes it. On
+ * macOS, it installs one by itself when it starts a child.
+ */
+export function keepExitStatuses(): void {
+  if (!ignoredSignals()?.(LINUX_SIGCHLD)) return;
+  const listener = () => {};
+  addSignalListener("SIGCHLD", listener);
+  removeSignalListener("SIGCHLD", listener);
 }
 
 /** @returns a function that tells whether a signal was ignored at the time of this call; undefined without /proc. */

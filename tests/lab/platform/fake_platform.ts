@@ -358,6 +358,8 @@ export class FakePlatform implements Platform {
     return () => listeners.delete(listener);
   }
 
+  keepExitStatuses(): void {}
+
   /** Reports an unexpected error, as if the callback of a timer or a socket had thrown it. */
   fault: (error: unknown) => void = () => {};
 
