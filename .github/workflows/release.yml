@@ -12,6 +12,8 @@ permissions:
   contents: read
 env:
   NO_COLOR: 1
+  # The executables contain this runtime. To choose another one, set the repository variable.
+  RELEASE_DENO_VERSION: ${{ vars.RELEASE_DENO_VERSION || '2.9.8' }}
 defaults:
   run:
     shell: bash
@@ -48,7 +50,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: denoland/setup-deno@v2
         with:
-          deno-version: ${{ vars.RELEASE_DENO_VERSION || '2.9.6' }}
+          deno-version: ${{ env.RELEASE_DENO_VERSION }}
       - run: cargo install --locked --features cli cargo-about@0.9.3
       - name: Collect the license texts of the runtime
         run: deno task notices --crate-version="$CRATE_VERSION"
@@ -85,8 +87,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: denoland/setup-deno@v2
         with:
-          # The executables contain this runtime. To choose another one, set the repository variable.
-          deno-version: ${{ vars.RELEASE_DENO_VERSION || '2.9.6' }}
+          deno-version: ${{ env.RELEASE_DENO_VERSION }}
       - if: runner.os == 'Linux'
         run: sudo apt-get update -qq && sudo apt-get install -y rpm
       - uses: actions/download-artifact@v8
@@ -163,7 +164,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: denoland/setup-deno@v2
         with:
-          deno-version: ${{ vars.RELEASE_DENO_VERSION || '2.9.6' }}
+          deno-version: ${{ env.RELEASE_DENO_VERSION }}
       - uses: actions/download-artifact@v8
         with:
           name: notices
