@@ -195,6 +195,8 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
+          # After "Re-run failed jobs", this job's own artifact from the earlier attempt still exists.
+          pattern: "!release"
           path: files
           merge-multiple: true
       - run: mv files/notes.md . && rm files/THIRD_PARTY_LICENSES.runtime && cd files && sha256sum -- * >SHA256SUMS
