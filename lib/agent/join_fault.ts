@@ -7,13 +7,15 @@ const CAUSES_MAX = 3;
 
 /** Matches Go's error message for a peer that accepted the connection and then closed it without replying. */
 const NO_REPLY = /Failed to join \S+: EOF$/m;
+/** An address can start with `NAME/`, so a URL causes a lookup of `/HOST`. */
+const URL_AS_ADDRESS = /Failed to resolve [a-z][a-z0-9+.-]*:\/\//i;
 
 /**
  * Returns advice for join errors that are not self-explanatory.
  * @param failure one or more error messages, possibly from HashiCorp's agent.
  */
 export function joinAdvice(failure: string): string | undefined {
-  if (!NO_REPLY.test(failure)) return undefined;
+  if (!NO_REPLY.test(failure)) return URL_AS_ADDRESS.test(failure) ? "Use HOST:PORT, not a URL" : undefined;
   return "EOF means that the other side closed the connection. Check that the port is its gossip port, " +
     "that both sides have the same 'label', and that its 'allowed_networks' include this host";
 }

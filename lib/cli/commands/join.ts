@@ -3,6 +3,7 @@ import { joinAdvice } from "../../agent/join_fault.ts";
 import { errorText } from "../../base/error_text.ts";
 import { CommandFailure, defineCommand, orFail, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
+import { nameConflictWarning } from "../join_conflict.ts";
 import { patienceOf } from "../join_patience.ts";
 import { RPC_FLAGS, withClient } from "../rpc_options.ts";
 
@@ -24,7 +25,7 @@ export default defineCommand({
     ...RPC_FLAGS,
   ],
 }, (context) => {
-  const { flags: { rest }, platform: { ui } } = context;
+  const { flags: { rest }, platform: { ui, clock } } = context;
   if (rest.length === 0) throw new UsageFailure("At least one address to join must be specified.");
   // `serf join "$PEER"` passes an empty address if the variable is unset.
   const addresses = rest.filter((address) => address.trim() !== "");
@@ -37,6 +38,7 @@ export default defineCommand({
   const replay = context.flags.bool("replay") ?? false;
   const { connect, attempt } = patienceOf(context.platform);
   return withClient(context, async (client) => {
+    const startMs = clock.nowMs();
     const joined = attempt(() => client.join(addresses, replay)).catch((error) => {
       // Print only the advice to standard error. The error itself goes to standard output (interfaces.md 1.3).
       const advice = joinAdvice(errorText(error));
@@ -45,5 +47,7 @@ export default defineCommand({
     });
     const contacted = await orFail("Error joining the cluster", joined);
     ui.out(`Successfully joined cluster by contacting ${contacted} nodes.\n`);
+    const warning = await nameConflictWarning(client, clock, startMs);
+    if (warning !== undefined) ui.err(`${warning}\n`);
   }, connect);
 });

@@ -18,9 +18,10 @@ export function nameConflicts(facts: ReportIndex): Conclusion {
   ).sort((a, b) => a.agoMs - b.agoMs);
   for (const { name, addresses, atMs, by, startedAtMs, agoMs } of conflicts) {
     if (agoMs > RECENT_MS || findings.has(name)) continue;
-    // A member that has restarted with a new address does not conflict with itself.
+    // A member that has restarted with a new address does not conflict with itself. It hears of its old address only
+    // from other members, so an agent that knows none has met a real rival.
     const hasMoved = by === name
-      ? atMs - startedAtMs < MOVE_MS
+      ? atMs - startedAtMs < MOVE_MS && facts.self.members.some((other) => other.name !== name)
       : facts.member(name)?.address === addresses[1];
     const isRenamed = facts.self.members.some((other) =>
       other.name !== name && other.status === "alive" && addresses.includes(other.address) &&

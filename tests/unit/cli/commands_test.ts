@@ -40,10 +40,10 @@ async function runInTime(
   }
 }
 
-/** An agent that replies to `command` with `answer`. All other commands succeed without a body. */
+/** An agent that replies to `command` with `answer`. `stats` is empty, and other commands succeed without a body. */
 function answering(command: string, answer: Answer | ((request: Request) => Answer)): FakeAgent {
   return new FakeAgent((request) => {
-    if (request.command !== command) return undefined;
+    if (request.command !== command) return request.command === "stats" ? { body: {} } : undefined;
     return typeof answer === "function" ? answer(request) : answer;
   });
 }
@@ -114,7 +114,7 @@ Deno.test("under supervisord, join waits 10 s for the agent, and then makes up f
       nowMs = ms + 50;
       if (nowMs >= agentMs) fake.listener = listener;
     });
-    return [code, ms, agent.commands.length];
+    return [code, ms, agent.commands.filter((command) => command === "join").length];
   };
   deepEqual(await join(true, 1_500, 0), [0, 1_500, 1]);
   deepEqual(await join(true, Infinity, 0), [1, 10_000, 0]);
