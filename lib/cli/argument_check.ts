@@ -7,9 +7,10 @@
  */
 import { printableLine } from "../base/printable.ts";
 import { unicodePattern } from "../base/unicode_pattern.ts";
-import type { ParsedFlags } from "./flags.ts";
+import type { FlagSpec, GivenFlag, ParsedFlags } from "./flags.ts";
 import type { CommandSpec } from "./help.ts";
 import { hasKey, HIDDEN, hideKeys } from "./hidden_key.ts";
+import { emptyValueWarning } from "./value_checks.ts";
 
 /**
  * Matches a flag that follows any kind of space. Text pasted from a web page can contain spaces such as U+00A0, which
@@ -34,8 +35,22 @@ export function argumentWarnings(spec: CommandSpec, flags: ParsedFlags): string[
     ...isIgnored ? [`'serf ${spec.name}' ignores the argument '${firstArgument(spec, flags)}'`] : [],
     ...flagsInRest.map((arg) => `'${nameIn(arg)}' was not read as a flag. Put it before the other arguments`),
     ...inner.map((name) => `'-${name}' has no effect inside another argument. ${SEPARATE}`),
-    ...empty.map((name) => `-${name} has no value, so it is ignored. Check for an unset shell variable`),
+    ...empty.map(emptyValueWarning),
+    ...flags.given.flatMap(separateBoolean),
+    ...spec.flags.flatMap((each) => valueWarnings(each, flags)),
   ];
+}
+
+/** Warns about `-flag false`, which turns the flag on. `0` and `1` are left out, because they are common payloads. */
+function separateBoolean({ name, value, next = "" }: GivenFlag): string[] {
+  if (value !== undefined || !/^(?:true|false|yes|no)$/i.test(next)) return [];
+  const meant = /^[ty]/i.test(next);
+  return [`'${next}' was read as an argument, not as the value of -${name}. Write -${name}=${meant} instead`];
+}
+
+function valueWarnings({ name, check }: FlagSpec, { given }: ParsedFlags): string[] {
+  const values = given.flatMap((each) => each.name === name ? each.value ?? [] : []);
+  return values.length === 0 ? [] : check?.(name, values) ?? [];
 }
 
 /** Describes a mistake that would disable one of the agent's security flags. Returns undefined if there is none. */

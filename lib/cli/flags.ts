@@ -40,6 +40,20 @@ export interface FlagSpec {
    * list.
    */
   readonly target?: string;
+  /** Finds values that probably don't do what the user meant. See value_checks.ts. */
+  readonly check?: ValueCheck;
+}
+
+/** Returns warnings about all the values that were given for the flag `name`. There is at least one value. */
+export type ValueCheck = (name: string, values: readonly string[]) => string[];
+
+/** One occurrence of a flag on the command line. */
+export interface GivenFlag {
+  readonly name: string;
+  /** Undefined for a boolean flag without `=`. */
+  readonly value: string | undefined;
+  /** The argument after the flag and its value, if any. */
+  readonly next: string | undefined;
 }
 
 /** Creates a {@linkcode FlagSpec} without a `target`. */
@@ -78,6 +92,7 @@ export class ParsedFlags {
    * @param flagsInRest arguments in `rest` that look like one of the command's flags.
    * @param lastFlag the flag before the first argument in `rest`, without its dash; "" for none.
    * @param hasDoubleDash true if flag parsing stopped at `--`.
+   * @param given the flags, in the order in which they were read.
    */
   constructor(
     values: ReadonlyMap<string, FlagValue>,
@@ -86,6 +101,7 @@ export class ParsedFlags {
     readonly flagsInRest: readonly string[] = [],
     readonly lastFlag = "",
     readonly hasDoubleDash = false,
+    readonly given: readonly GivenFlag[] = [],
   ) {
     this.#values = values;
   }
@@ -144,13 +160,14 @@ export function parseFlags(
 ): ParsedFlags {
   const reader = new FlagReader(specs, args);
   const leading = reader.readLeading();
-  const { lastFlag } = reader;
+  const lastFlag = reader.given.at(-1)?.name;
   const isPayload = leading.length <= payloads &&
     !leading.some((arg) => flagNamed(specs, arg)?.isNeverPayload === true);
   const isLiteral = reader.isEnded || isPayload;
   const rest = isLiteral ? leading : reader.readLater();
   const inRest = reader.isEnded ? [] : rest.filter((arg) => flagNamed(specs, arg) !== undefined);
-  return new ParsedFlags(reader.values, rest, reader.flagsAsValues, inRest, lastFlag, reader.isEnded);
+  const { values, flagsAsValues, isEnded, given } = reader;
+  return new ParsedFlags(values, rest, flagsAsValues, inRest, lastFlag, isEnded, given);
 }
 
 /** Looks up the flag in an argument such as `-name`, `--name=x` or `\u2013name`. Undefined if there is no match. */
@@ -163,8 +180,7 @@ export function flagNamed(specs: readonly FlagSpec[], arg: string): FlagSpec | u
 class FlagReader {
   readonly values = new Map<string, FlagValue>();
   readonly flagsAsValues: string[] = [];
-  /** The name of the most recently read flag. */
-  lastFlag = "";
+  readonly given: GivenFlag[] = [];
   /** True after `--`. */
   isEnded = false;
   readonly #specs: readonly FlagSpec[];
@@ -211,9 +227,9 @@ class FlagReader {
     const [name, inline] = splitFlag(arg);
     const spec = this.#specs.find((each) => each.name === name);
     if (spec === undefined) throw unknownFlag(name, this.#specs);
-    this.lastFlag = name;
-    if (spec.kind === "bool") return setBool(this.values, spec, inline);
-    const text = inline ?? this.#args[this.#index++];
+    const text = spec.kind === "bool" ? inline : inline ?? this.#args[this.#index++];
+    this.given.push({ name, value: text, next: this.#args[this.#index] });
+    if (spec.kind === "bool") return setBool(this.values, spec, text);
     if (text === undefined) throw new FlagError(`flag needs an argument: -${name}`);
     if (inline === undefined && flagNamed(this.#specs, text) !== undefined) this.flagsAsValues.push(text);
     setValue(this.values, spec, text);

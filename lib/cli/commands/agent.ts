@@ -9,8 +9,9 @@ import { parseGoDuration } from "../../base/go_duration.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { flaggedCluster } from "../chosen_agent.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
-import type { FlagKind, FlagSpec, ParsedFlags } from "../flags.ts";
+import type { FlagKind, FlagSpec, ParsedFlags, ValueCheck } from "../flags.ts";
 import { parseTags } from "../tag_flags.ts";
+import { checkNoInnerKey, checkNotEmpty, checkTags } from "../value_checks.ts";
 
 /** The name of the list that collects the values of `-config-file` and `-config-dir`. */
 export const CONFIG_PATHS = "config-paths";
@@ -55,6 +56,13 @@ const FLAG_KINDS: Readonly<Record<OptionType, FlagKind>> = {
   map: "list",
 };
 
+/** The checks for the values of flags, by flag name. They only warn, so that the agent still starts. */
+const VALUE_CHECKS: Readonly<Record<string, ValueCheck>> = {
+  "tag": (name, values) => [...checkTags(name, values), ...checkNoInnerKey(name, values)],
+  "event-handler": checkNoInnerKey,
+  "token-dir": checkNotEmpty,
+};
+
 /** Runs an agent until a signal or `serf leave` stops it. */
 export default defineCommand<Platform>(
   {
@@ -93,6 +101,7 @@ function flagOf({ flag, hint = "", type, values, about, secret }: AgentOption): 
     ...(values !== undefined && { values }),
     ...(secret && { isSecret: true }),
     ...((type === "handlers" || type === "map") && { canHaveFlags: true }),
+    ...(flag in VALUE_CHECKS && { check: VALUE_CHECKS[flag]! }),
   }];
 }
 

@@ -15,6 +15,7 @@ import { flag } from "../flags.ts";
 import { hideKeys } from "../hidden_key.ts";
 import { printable } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
+import { checkTagFilters } from "../value_checks.ts";
 
 interface Action {
   /** @param args the arguments after the application name. */
@@ -119,12 +120,15 @@ const OWN_FLAGS = [
     ),
     acceptsDays: true as const,
   },
-  flag(
-    "tag",
-    "list",
-    " key=regexp",
-    "With 'restart', select only members with a matching tag. May be repeated.",
-  ),
+  {
+    ...flag(
+      "tag",
+      "list",
+      " key=regexp",
+      "With 'restart', select only members with a matching tag. May be repeated.",
+    ),
+    check: checkTagFilters,
+  },
   flag("unset", "list", "=KEY", "With 'env', remove this environment variable. May be repeated."),
   flag(
     "wide",

@@ -8,6 +8,9 @@ import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts
 import { requesterOf } from "../deploy/requester.ts";
 import { checkPayload } from "../deploy/mistakes.ts";
 
+/** Matches a payload that looks like a filter of `serf query`. Not `-tag=v1.2`, which may be meant for a handler. */
+const FILTER = /^--?(tag(?=[= ][^=]+=)|node(?=[= ]))/;
+
 /** Broadcasts a user event. The command does not wait until other members have received the event. */
 export default defineCommand({
   name: "event",
@@ -44,6 +47,13 @@ export default defineCommand({
     throw new CommandFailure("Retained events are always coalesced. Remove -coalesce=false");
   }
   if (retains) checkPayload(flags, payload, true);
+  const filter = flags.hasDoubleDash ? undefined : FILTER.exec(flags.rest[1] ?? "")?.[1];
+  if (filter !== undefined) {
+    ui.err(
+      `Warning: '-${filter}' was read as the payload, and the event goes to every member. To select members, ` +
+        "use 'serf query' or 'serf rollout'\n",
+    );
+  }
   const user = requesterOf(context.platform);
   return await withClient(context, async (client) => {
     if (retains) await orFailIfOlder("Error sending event", client.retain(name, payload, user));

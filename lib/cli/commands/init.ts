@@ -9,6 +9,7 @@ import { hasKey, HIDDEN } from "../hidden_key.ts";
 import { decodeSecret, hasSecret, hasWholeSecret } from "../init/secret.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
+import { checkTags } from "../value_checks.ts";
 
 const HOW_TO_JOIN = "Use -join=- and paste the secret, or -join=FILE";
 
@@ -34,7 +35,7 @@ const SET_UP_FLAGS: readonly FlagSpec[] = [
     ACCESS_VALUES,
   ),
   flag("node", "text", "=hostname", "The name of this node. The default is the hostname."),
-  flag("tag", "list", " key=value", "A tag for this node. May be repeated."),
+  { ...flag("tag", "list", " key=value", "A tag for this node. May be repeated."), check: checkTags },
   flag("advertise", "text", "=addr", "The address that other members use to reach this host."),
   flag(
     "port",

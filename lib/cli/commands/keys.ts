@@ -6,6 +6,7 @@ import { CommandFailure, defineCommand, orFail, UsageFailure } from "../command.
 import { flag, type FlagSpec } from "../flags.ts";
 import { columnize, printable } from "../output.ts";
 import { connectToAgent, connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
+import { checkOneKey } from "../value_checks.ts";
 
 /** An operation on the keyrings of all members, and the messages that the command prints. */
 interface Operation {
@@ -101,7 +102,7 @@ export default defineCommand({
 });
 
 function keyFlag(name: string, about: string): FlagSpec {
-  return { ...flag(name, "text", "=<key>", about), isSecret: true };
+  return { ...flag(name, "text", "=<key>", about), isSecret: true, check: checkOneKey };
 }
 
 /** The maximum number of members listed in a warning. */

@@ -7,6 +7,7 @@ import { flag } from "../flags.ts";
 import { columnize, goJson, type JsonValue, nameCell, readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withPipelinedClient } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
+import { checkTagFilters } from "../value_checks.ts";
 
 /** Prints the agent's list of members, sorted by name. */
 export default defineCommand({
@@ -37,13 +38,16 @@ export default defineCommand({
       "List only members whose status matches this regular expression, which is anchored as for '-name'. " +
         "The possible statuses are alive, leaving, left and failed.",
     ),
-    flag(
-      "tag",
-      "list",
-      " <key>=<regexp>",
-      "List only members whose tag value matches this regular expression, which is anchored as for " +
-        "'-name'. May be repeated, in which case all the tags must match.",
-    ),
+    {
+      ...flag(
+        "tag",
+        "list",
+        " <key>=<regexp>",
+        "List only members whose tag value matches this regular expression, which is anchored as for " +
+          "'-name'. May be repeated, in which case all the tags must match.",
+      ),
+      check: checkTagFilters,
+    },
     ...RPC_FLAGS,
   ],
 }, (context) => {

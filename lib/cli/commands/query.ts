@@ -13,6 +13,7 @@ import { AskedMembers } from "../query_progress.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { StatusLine } from "../status_line.ts";
 import { parseTags } from "../tag_flags.ts";
+import { checkUnanchoredFilters } from "../value_checks.ts";
 
 const RELAY_FACTOR_MAX = 255;
 
@@ -33,13 +34,16 @@ export default defineCommand({
   flags: [
     FORMAT_FLAG,
     flag("node", "list", "=NAME", "Query only this member. May be repeated."),
-    flag(
-      "tag",
-      "list",
-      " key=regexp",
-      "Query only members whose tag value contains a match for this regular expression. May be repeated, " +
-        "in which case all the tags must match.",
-    ),
+    {
+      ...flag(
+        "tag",
+        "list",
+        " key=regexp",
+        "Query only members whose tag value contains a match for this regular expression. May be repeated, " +
+          "in which case all the tags must match.",
+      ),
+      check: checkUnanchoredFilters,
+    },
     flag(
       "timeout",
       "duration",

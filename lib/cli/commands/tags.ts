@@ -3,6 +3,7 @@ import { defineCommand, orFail, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
+import { checkTagNames, checkTags } from "../value_checks.ts";
 
 /** Changes the agent's tags. `-delete` is applied before `-set`, so a tag passed to both ends up set. */
 export default defineCommand({
@@ -12,8 +13,8 @@ export default defineCommand({
   about: ["Changes the tags of a running agent. The agent sends the updated tags to the cluster."],
   flags: [
     ...RPC_FLAGS,
-    flag("set", "list", " key=value", "Add or change a tag. May be repeated."),
-    flag("delete", "list", " key", "Remove a tag. May be repeated."),
+    { ...flag("set", "list", " key=value", "Add or change a tag. May be repeated."), check: checkTags },
+    { ...flag("delete", "list", " key", "Remove a tag. May be repeated."), check: checkTagNames },
   ],
 }, (context) => {
   const pairs = context.flags.list("set") ?? [];

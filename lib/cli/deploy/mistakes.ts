@@ -3,11 +3,10 @@ import { decodeText } from "../../wire/text.ts";
 import { CommandFailure } from "../command.ts";
 import type { ParsedFlags } from "../flags.ts";
 import { printable } from "../output.ts";
+import { EMPTY_ALTERNATIVE } from "../value_checks.ts";
 
 /** Also matches typographic dashes pasted from a web page. Does not match negative numbers. */
 const LIKE_A_FLAG = /^[-\u2010-\u2015\u2212]{1,3}[a-z]\S*$/i;
-/** An empty expression matches every value, and so does an empty alternative. */
-const EMPTY_ALTERNATIVE = /^$|^\||(?<!\\)\|$|^[^([\\]*\|\|/;
 
 export function checkPayload(flags: ParsedFlags, payload: Uint8Array, retains: boolean): void {
   const word = flags.hasDoubleDash ? undefined : flags.rest.find((arg) => LIKE_A_FLAG.test(arg));

@@ -6,6 +6,7 @@ import type { CommonRequest } from "../../deploy/model/request.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
 import { parseTags } from "../tag_flags.ts";
+import { checkTagFilters } from "../value_checks.ts";
 import { requesterOf } from "./requester.ts";
 import { checkFilters } from "./mistakes.ts";
 
@@ -18,13 +19,16 @@ export function optionFlags(direction: "forward" | "back"): FlagSpec[] {
     ...options.map(([key, option]) => flagFor(flagOf(key), option)),
     flag("dry-run", "bool", "", "Show the plan without deploying anything."),
     flag("node", "list", "=NAME", "Select only this member. May be repeated."),
-    flag(
-      "tag",
-      "list",
-      " key=regexp",
-      "Select only members whose tag value contains a match for this regular expression, as in " +
-        "'serf query'. 'zone=a' also matches 'zone=ab', so write 'zone=^a$' for an exact match. May be repeated.",
-    ),
+    {
+      ...flag(
+        "tag",
+        "list",
+        " key=regexp",
+        "Select only members whose tag value contains a match for this regular expression, as in " +
+          "'serf query'. 'zone=a' also matches 'zone=ab', so write 'zone=^a$' for an exact match. May be repeated.",
+      ),
+      check: checkTagFilters,
+    },
   ];
 }
 

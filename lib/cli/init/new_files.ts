@@ -76,7 +76,9 @@ export class NewFiles {
     return {
       readText: (path, encoding) => textOf(path) ?? files.readText(path, encoding),
       stat: (path) =>
-        isNew(path) ? { isDirectory: path === directory, isWorldReadable: false } : files.stat(path),
+        isNew(path)
+          ? { isDirectory: path === directory, isFile: path !== directory, isWorldReadable: false }
+          : files.stat(path),
       listDirectory: () => listed.sort((a, b) => compareBytewise(a.name, b.name)),
       absolutePath: (path) => files.absolutePath(path),
       isAllowed: (user, use, path) => files.isAllowed(user, use, path),

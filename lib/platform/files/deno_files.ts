@@ -59,10 +59,10 @@ export class DenoFiles implements Files {
 
   stat(path: string): FileFacts | undefined {
     try {
-      const { isDirectory, mode, gid } = Deno.statSync(fromStartDirectory(path));
+      const { isDirectory, isFile, mode, gid } = Deno.statSync(fromStartDirectory(path));
       // On Windows, Deno returns the same mode for all files.
       const isWorldReadable = Deno.build.os !== "windows" && ((mode ?? 0) & WORLD_READABLE) !== 0;
-      return { isDirectory, isWorldReadable, gid: gid ?? undefined };
+      return { isDirectory, isFile, isWorldReadable, gid: gid ?? undefined };
     } catch (error) {
       if (error instanceof Deno.errors.NotFound || path === "") return undefined;
       throw pathError("stat", path, error);

@@ -3,6 +3,8 @@ import type { Storage } from "../../base/ports.ts";
 
 export interface FileFacts {
   readonly isDirectory: boolean;
+  /** True for a regular file. */
+  readonly isFile: boolean;
   /** True if every user of the system may read the file. False on Windows. */
   readonly isWorldReadable: boolean;
   /** The file's group ID. Undefined on Windows. */

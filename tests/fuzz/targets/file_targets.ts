@@ -26,7 +26,7 @@ class OneFile implements Files {
   absolutePath = (path: string) => path;
   isAllowed = () => undefined;
   create = () => Promise.reject(new Error("there is only one file"));
-  stat = () => ({ isDirectory: false, isWorldReadable: false });
+  stat = () => ({ isDirectory: false, isFile: true, isWorldReadable: false });
   writeText = (_path: string, text: string) => Promise.resolve(void (this.text = text));
 }
 

@@ -58,8 +58,8 @@ export class FakeFiles implements Files {
 
   stat(path: string): FileFacts | undefined {
     const isWorldReadable = this.worldReadable.has(path);
-    if (this.#isDirectory(path)) return { isDirectory: true, isWorldReadable };
-    return this.#contents.has(path) ? { isDirectory: false, isWorldReadable } : undefined;
+    if (this.#isDirectory(path)) return { isDirectory: true, isFile: false, isWorldReadable };
+    return this.#contents.has(path) ? { isDirectory: false, isFile: true, isWorldReadable } : undefined;
   }
 
   /** What the user of the service must not do, such as `read /file`. */

@@ -234,7 +234,8 @@ function filesOf(texts: ReadonlyMap<string, string>): ports.Files {
       if (!texts.has(path)) throw new Error(`open ${path}: no such file or directory`);
       return texts.get(path)!;
     },
-    stat: (path) => texts.has(path) ? { isDirectory: false, isWorldReadable: false } : undefined,
+    stat: (path) =>
+      texts.has(path) ? { isDirectory: false, isFile: true, isWorldReadable: false } : undefined,
     listDirectory: () => [],
     absolutePath: (path) => path,
     refusePipes() {},

@@ -52,7 +52,7 @@ Deno.test("DenoFiles throws errors with Go's texts", async () => {
     Deno.chownSync(file, null, Deno.gid());
     for (const [mode, isWorldReadable] of [[0o700, false], [0o644, true]] as const) {
       Deno.chmodSync(file, mode);
-      deepEqual(files.stat(file), { isDirectory: false, isWorldReadable, gid: Deno.gid() });
+      deepEqual(files.stat(file), { isDirectory: false, isFile: true, isWorldReadable, gid: Deno.gid() });
     }
     equal(files.stat(directory)?.isDirectory, true);
   });
