@@ -19,8 +19,8 @@ for (const delayMs of [0, 20, 100]) {
       }
       lab.setAll({ delayMs });
       const join = (host: number) => lab.run(2, `${OURS} join ${lab.addressOf(host)} 2>&1`);
-      match(await join(1), /^Successfully joined .*\nWarning: the host at .* is also named 'ubuntu'.*\n$/);
       match(await join(2), /^Successfully joined .*\n$/, "a join to itself");
+      match(await join(1), /^Successfully joined .*\nWarning: the host at .* is also named 'ubuntu'.*\n$/);
       match(await join(1), /is also named 'ubuntu'/, "a repeated join");
     },
   });
