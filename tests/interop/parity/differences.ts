@@ -140,11 +140,29 @@ const COMMANDS: readonly Difference[] = [
   ],
 ];
 
+/** The exact sentences that our agent may append to an error about the JSON in a tags file or keyring file. */
+const FILE_ADVICE: readonly string[] = [
+  "The file seems to be in UTF-16. Save it as UTF-8",
+  "Put strings in double quotes. JSON does not allow comments",
+  "Write true and false in lowercase, and put strings in double quotes",
+  "JSON does not allow comments: remove the comment",
+  'Use straight double quotes (")',
+  "Put the key in double quotes",
+  "Use a colon after the key",
+  "Add a comma before it",
+  "Double each backslash in a string",
+  "Close the string with a double quote on the same line",
+  'Put strings in double quotes, and escape quotes inside them as \\"',
+];
+
 /** What our agent appends to the errors about tags files and keyring files. */
-const FILE_ADVICE: readonly Difference[] = [
+const FILE_ERRORS: readonly Difference[] = [
   [
-    "Our agent says how to correct the syntax of a tags or keyring file.",
-    /(?<=decode (?:tags|keyring) file: .* \(line \d+\))\. [A-Z].*$/gm,
+    "Our agent says how to correct a tags or keyring file.",
+    new RegExp(
+      `(?<=decode (?:tags|keyring) file: .*)\\. (?:${FILE_ADVICE.map(RegExp.escape).join("|")})$`,
+      "gm",
+    ),
     "",
   ],
   [
@@ -166,7 +184,7 @@ const STARTS: readonly Difference[] = [
     "",
   ],
   ["Only our agent says what a failed reload changes.", /^==> The agent keeps its old configuration\n/gm, ""],
-  ...FILE_ADVICE,
+  ...FILE_ERRORS,
   [
     "Only our agent names the line in a tags or keyring file.",
     /(decode (?:tags|keyring) file: .*?) \(.*\)$/gm,
