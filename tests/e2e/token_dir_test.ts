@@ -49,7 +49,7 @@ function testHost(name: string, run: (host: Host) => Promise<void>): void {
       const host = new Host(sandbox);
       // Other users may be unable to enter the directory of the executable.
       await host.run(`chmod 755 .; cp --remove-destination ${OURS} /usr/local/bin/serf
-        mount -t tmpfs tmpfs /run; install -d -m 2750 -g 4242 /run/serf/write`);
+        install -d -m 2750 -g 4242 /run/serf/write`);
       await run(host);
     },
   });

@@ -17,7 +17,6 @@ export class BridgedHosts {
   /** @param address that of the sandbox itself on the bridge, such as `192.168.7.1/24`. */
   static async create(sandbox: Sandbox, address: string): Promise<BridgedHosts> {
     const hosts = new BridgedHosts(sandbox);
-    await hosts.output("mount -t tmpfs tmpfs /run");
     await hosts.#namespaces.connect(SHELL_HOST, address);
     return hosts;
   }

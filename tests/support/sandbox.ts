@@ -1,7 +1,9 @@
 /**
  * Runs shell commands for a test, such as the examples in the documentation, without side effects on this machine. A
- * sandbox has its own network, its own process tree, and copies of the system directories.
+ * sandbox has its own network, its own process tree, an empty /run, and copies of the system directories. It shares
+ * the temporary directory and the home directories, which hold Deno's cache, with this machine.
  */
+import { dirname } from "node:path";
 import { ROOT } from "../../scripts/support/root.ts";
 import { RunningChild } from "./running_child.ts";
 
@@ -11,7 +13,13 @@ const NAMESPACES = ["--net", "--mount", "--pid"] as const;
 const PATH = "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /** The directories that the sandbox copies. Changes in the sandbox do not change the real directories. */
-const SYSTEM_DIRECTORIES = ["/etc", "/usr/local", "/var/lib"];
+const SYSTEM_DIRECTORIES = ["/etc", "/usr/local", "/usr/share", "/var/lib"];
+
+/** Links in the copies still point to this machine's files, so the sandbox makes their usual targets read-only. */
+const READ_ONLY = ["/usr", "/var", "/opt", "/srv"];
+
+/** Tests write to these files, which can be links. For example, Ubuntu links /etc/resolv.conf to a file in /run. */
+const REGULAR_FILES = ["/etc/resolv.conf", "/etc/hosts", "/etc/machine-id"];
 
 /** True if this machine allows sandboxes. Sandboxes need root, and some containers do not allow them. */
 export const CAN_SANDBOX: boolean = canSandbox();
@@ -44,27 +52,44 @@ export class Sandbox {
    * Creates a sandbox.
    * @param serf the path of the executable that the command `serf` runs. Commands in the sandbox can also start this
    *   executable as `dist/serf`.
+   * @param unshare a wrapper for `unshare`, to create the sandbox on a simulated host.
    */
-  static async create(serf: string): Promise<Sandbox> {
+  static async create(serf: string, unshare = UNSHARE): Promise<Sandbox> {
     const directory = await Deno.makeTempDir({ prefix: "serf-sandbox-" });
     const script = `
-      set -eu; ${PATH}
+      set -eu; ${PATH}; cd ${directory}
       read -r pid rest < /proc/self/stat # outside: the new /proc knows the inner one only
       mount -t proc proc /proc
+      # A separate mount keeps the temporary directory writable, even if it is in /var.
+      mount --rbind ${dirname(directory)} ${dirname(directory)}
+      for path in ${READ_ONLY.join(" ")} "${ROOT}/packaging" "${serf}"; do
+        if [ -e "$path" ]; then mount --rbind -o ro "$path" "$path"; fi
+      done
+      # Read the files now, because the next mounts can hide them. A broken link becomes an empty file.
+      for path in ${REGULAR_FILES.join(" ")}; do
+        if [ -L $path ]; then cat $path >$(basename $path) || true; fi
+      done
+      mount -t tmpfs -o mode=755 tmpfs /run
       mount -t tmpfs tmpfs /mnt
       for path in ${SYSTEM_DIRECTORIES.join(" ")}; do
         layer=/mnt/$(basename $path); mkdir -p $layer/upper $layer/work
         mount -t overlay overlay -o lowerdir=$path,upperdir=$layer/upper,workdir=$layer/work $path
       done
+      for path in ${REGULAR_FILES.join(" ")}; do
+        if [ -L $path ]; then mv -T $(basename $path) $path; fi
+      done
       ip link set lo up
       ip address add 10.0.0.1/8 dev lo
       mkdir dist; ln -s "${serf}" dist/serf; ln -s "${ROOT}/packaging" packaging
       ln -sf "${serf}" /usr/local/bin/serf
+      for path in /var/lib/serf /etc/serf /etc/serf/serf.json; do
+        if [ -L $path ]; then rm $path; fi
+      done
       mkdir -p /var/lib/serf /etc/serf; echo "{}" > /etc/serf/serf.json
       echo "pid $pid."
       exec sleep 3600`;
     const args = [...NAMESPACES, "--fork", "--kill-child", "/bin/sh", "-c", script];
-    const holder = new RunningChild(UNSHARE, args, directory);
+    const holder = new RunningChild(unshare, args, directory);
     if (!await holder.until(".\n")) throw new Error(`no sandbox: ${holder.stderr}`);
     return new Sandbox(holder, /pid (\d+)\./.exec(holder.stdout)![1]!, directory);
   }
