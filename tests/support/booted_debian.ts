@@ -66,6 +66,8 @@ export class BootedDebian {
     const container = new Nspawn([
       "--boot",
       "--volatile=no",
+      // Without /etc/hostname, the default would be the machine name, which changes at every boot.
+      "--hostname=debian",
       `--directory=${this.#machine}/debian`,
       `--network-namespace-path=${this.#machine}/network`,
       `--bind-ro=${this.#shared}:/shared`,

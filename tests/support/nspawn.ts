@@ -11,6 +11,7 @@ const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup
 /**
  * A container with its own network, whose changes are in memory. It has its own cgroup too. Otherwise the units of the
  * same name in all containers would share one, and a systemd would wait for the processes of the others, or kill them.
+ * Its machine name is unique, because newer versions of systemd-nspawn refuse to run two containers with the same name.
  */
 export class Nspawn {
   readonly child: RunningChild;
@@ -21,7 +22,8 @@ export class Nspawn {
     this.#cgroups = HIERARCHIES.map((path) => `${path}/${name}`);
     const enter = this.#cgroups.map((path) => `mkdir ${path}; echo $$ >${path}/cgroup.procs; `).join("");
     const script = `${enter}exec /usr/bin/systemd-nspawn "$@"`;
-    this.child = new RunningChild("/bin/sh", ["-ec", script, "sh", ...OPTIONS, ...args], "/");
+    const options = [...OPTIONS, `--machine=${name}`];
+    this.child = new RunningChild("/bin/sh", ["-ec", script, "sh", ...options, ...args], "/");
   }
 
   get output(): string {
