@@ -11,15 +11,22 @@ const MODE = 0o600;
 /**
  * Reads and decodes a file.
  * @param kind what to call the file in error messages: `tags` or `keyring`.
+ * @param form an outline of a valid file, for advice.
  * @throws {Error} with the message `Failed to read KIND file: ...` or `Failed to decode KIND file: ...`.
  */
-export function readJsonFile<T>(kind: string, path: string, files: Files, decode: (json: string) => T): T {
+export function readJsonFile<T>(
+  kind: string,
+  form: string,
+  path: string,
+  files: Files,
+  decode: (json: string) => T,
+): T {
   let json: string | undefined;
   try {
     json = files.readText(path);
     return decode(json);
   } catch (error) {
-    const advice = error instanceof GoJsonError ? syntaxAdvice(json!, error) : "";
+    const advice = error instanceof GoJsonError ? syntaxAdvice(json!, error, form) : "";
     const verb = json === undefined ? "read" : "decode";
     throw new Error(`Failed to ${verb} ${kind} file: ${errorText(error)}${advice}`, { cause: error });
   }

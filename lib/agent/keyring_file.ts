@@ -7,7 +7,10 @@ import { isKeyLength, KEY_SIZE_TEXT } from "../memberlist/network/keyring.ts";
 import type { Files } from "../platform/platform.ts";
 import { decodeGoBase64, encodeBase64 } from "../base/go_base64.ts";
 import { decodeWholeText, failUnmarshal } from "../base/go_json.ts";
+import { adviceOnForm } from "../base/json_advice.ts";
 import { readJsonFile, writeJsonFile } from "./json_file.ts";
+
+const FORM = '["KEY"]';
 
 /**
  * Reads the keys from a keyring file. The first one is the primary key.
@@ -21,7 +24,7 @@ import { readJsonFile, writeJsonFile } from "./json_file.ts";
  */
 export function readKeyringFile(path: string, files: Files): Uint8Array[] {
   if (files.stat(path) === undefined) throw new FileError("stat", path, "no such file or directory");
-  const keys = readJsonFile("keyring", path, files, decodeTexts).map(decodeKey);
+  const keys = readJsonFile("keyring", FORM, path, files, decodeTexts).map(decodeKey);
   if (keys.length === 0) throw new Error("Keyring file contains no keys");
   if (keys[0]!.length === 0) throw new Error("Failed to restore keyring: Empty primary key not allowed");
   const wrong = keys.findIndex((key) => !isKeyLength(key.length));
@@ -37,13 +40,14 @@ export function writeKeyringFile(path: string, keys: readonly Uint8Array[], file
 
 function decodeTexts(json: string): string[] {
   if (/^[A-Za-z0-9+/]{22,43}={0,2}$/.test(json.trim())) {
-    throw new Error('it has only a key. Write it as a list: ["KEY"]');
+    throw new Error(`it has only a key. Write it as a list: ${FORM}`);
   }
   const value = decodeWholeText(json);
   if (value === null) return [];
-  if (!Array.isArray(value)) failUnmarshal(value, "[]string");
+  const advice = `. ${adviceOnForm(FORM)}`;
+  if (!Array.isArray(value)) failUnmarshal(value, "[]string", advice);
   return value.map((text) => {
-    if (text !== null && typeof text !== "string") failUnmarshal(text, "string");
+    if (text !== null && typeof text !== "string") failUnmarshal(text, "string", advice);
     return text ?? "";
   });
 }

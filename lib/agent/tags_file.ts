@@ -9,8 +9,11 @@ import { TAGS_TOO_LONG_TEXT } from "../serf/options.ts";
 import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import { encodeTags } from "../serf/members/tags.ts";
 import { decodeWholeText, failUnmarshal } from "../base/go_json.ts";
+import { adviceOnForm } from "../base/json_advice.ts";
 import { findForeignEncoding } from "./config/foreign_encoding.ts";
 import { readJsonFile, writeJsonFile } from "./json_file.ts";
+
+const FORM = '{"NAME": "VALUE"}';
 
 /**
  * Returns the tags in the file, or undefined if the file does not exist yet.
@@ -23,7 +26,7 @@ export function readTagsFile(
   warn?: (text: string) => void,
 ): Map<string, string> | undefined {
   if (!exists(path, files)) return undefined;
-  return readJsonFile("tags", path, files, (json) => {
+  return readJsonFile("tags", FORM, path, files, (json) => {
     const foreign = findForeignEncoding(json);
     if (foreign !== undefined) warn?.(`${path}:${foreign.line}: ${foreign.text}`);
     return decodeTags(json);
@@ -66,7 +69,9 @@ function exists(path: string, files: Files): boolean {
 function decodeTags(json: string): Map<string, string> {
   const value = decodeWholeText(json);
   if (value === null) return new Map();
-  if (typeof value !== "object" || Array.isArray(value)) failUnmarshal(value, "map[string]string");
+  if (typeof value !== "object" || Array.isArray(value)) {
+    failUnmarshal(value, "map[string]string", `. ${adviceOnForm(FORM)}`);
+  }
   const tags = new Map<string, string>();
   for (const [key, tag] of Object.entries(value as object)) {
     if (tag !== null && typeof tag !== "string") failUnmarshal(tag, "string", valueAdvice(key, tag));
@@ -88,6 +93,6 @@ function valueAdvice(key: string, value: unknown): string {
   // No valid name is longer than all tags together may be.
   const name = goQuote(key.slice(0, META_BYTES_MAX));
   return typeof value === "object"
-    ? `. The value of the tag ${name} cannot be nested. Write the file as {"NAME": "VALUE"}`
+    ? `. The value of the tag ${name} cannot be nested. Write the file as ${FORM}`
     : `. Put the value of the tag ${name} in double quotes`;
 }

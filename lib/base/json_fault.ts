@@ -29,12 +29,13 @@ export function describeSyntaxFault(json: string, { message, offset }: GoJsonErr
 /**
  * Formats a fault for the end of an error message: ` (line 3: remove the trailing comma)`, or
  * ` (line 3). Add a comma before it`.
+ * @param form an outline of a valid file, such as `["KEY"]`.
  */
-export function syntaxAdvice(json: string, error: GoJsonError): string {
+export function syntaxAdvice(json: string, error: GoJsonError, form: string): string {
   const { line, text } = describeSyntaxFault(json, error);
   const isKnown = text === error.message;
   if (line === undefined) return isKnown ? "" : ` (${text})`;
   if (!isKnown) return ` (line ${line}: ${text})`;
-  const advice = adviceOnSyntax(text);
+  const advice = adviceOnSyntax(json, error, form);
   return advice === undefined ? ` (line ${line})` : ` (line ${line}). ${advice}`;
 }

@@ -1,10 +1,20 @@
 /** What the program does otherwise than the released version, on purpose. Everything else must stay as it was. */
-import { type Differences, RUNS } from "../interop/parity/differences.ts";
+import { type Differences, FILE_FORMS, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
 export const CORRECTIONS: Differences = {
   commands: [...RUNS.commands],
-  starts: [...RUNS.starts],
+  starts: [
+    ...RUNS.starts,
+    [
+      "The error about a tags or keyring file of the wrong shape shows the form that the file needs.",
+      new RegExp(
+        `(?<=file: json: cannot unmarshal .*)\\. (?:${FILE_FORMS.map(RegExp.escape).join("|")})$`,
+        "gm",
+      ),
+      "",
+    ],
+  ],
   records: [...RUNS.records],
 };
 

@@ -77,7 +77,10 @@ export function readSettingsOf(file: string, json: string, findings: FileFinding
   } catch (error) {
     if (error instanceof GoJsonError) {
       const fault = describeSyntaxFault(json, error);
-      findings.push({ file, ...fault, advice: adviceOnSyntax(fault.text) });
+      const advice = fault.text === error.message
+        ? adviceOnSyntax(json, error, '{"OPTION": "VALUE"}')
+        : undefined;
+      findings.push({ file, ...fault, advice });
     } else findings.push({ file, text: errorText(error), advice: "Enclose the options in { and }" });
     return [];
   }

@@ -140,9 +140,19 @@ const COMMANDS: readonly Difference[] = [
   ],
 ];
 
+/** The advice about a tags file or keyring file that is not JSON, or has the wrong shape. */
+export const FILE_FORMS: readonly string[] = [
+  'Write the file as JSON, in the form {"NAME": "VALUE"}',
+  'Write the file as JSON, in the form ["KEY"]',
+];
+
 /** The exact sentences that our agent may append to an error about the JSON in a tags file or keyring file. */
 const FILE_ADVICE: readonly string[] = [
   "The file seems to be in UTF-16. Save it as UTF-8",
+  ...FILE_FORMS,
+  ...FILE_FORMS.map((form) => `The file contains zero bytes, so it may be damaged. ${form}`),
+  "Replace the no-break spaces or other special spaces with ordinary spaces",
+  "Save the file as UTF-8",
   "Put strings in double quotes. JSON does not allow comments",
   "Write true and false in lowercase, and put strings in double quotes",
   "JSON does not allow comments: remove the comment",

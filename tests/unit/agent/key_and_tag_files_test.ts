@@ -26,6 +26,8 @@ Deno.test("readTagsFile() reads tags; null means no tags", () => {
   equal(readTagsFile("/t", new FakeFiles()), undefined);
 });
 
+const TAGS_FORM = 'Write the file as JSON, in the form {"NAME": "VALUE"}';
+const KEYS_FORM = 'Write the file as JSON, in the form ["KEY"]';
 const QUOTE_A = 'into Go value of type string. Put the value of the tag "a" in double quotes';
 const NESTED_A =
   'into Go value of type string. The value of the tag "a" cannot be nested. Write the file as {"NAME": "VALUE"}';
@@ -39,9 +41,9 @@ Deno.test("readTagsFile() rejects an invalid file with the cause", () => {
       "invalid character '}' looking for beginning of object key string " +
       "(line 1: remove the trailing comma)",
     ],
-    ["[]", "json: cannot unmarshal array into Go value of type map[string]string"],
-    ['"x"', "json: cannot unmarshal string into Go value of type map[string]string"],
-    ["3", "json: cannot unmarshal number into Go value of type map[string]string"],
+    ["[]", `json: cannot unmarshal array into Go value of type map[string]string. ${TAGS_FORM}`],
+    ['"x"', `json: cannot unmarshal string into Go value of type map[string]string. ${TAGS_FORM}`],
+    ["3", `json: cannot unmarshal number into Go value of type map[string]string. ${TAGS_FORM}`],
     ['{"b":"1","a":1}', `json: cannot unmarshal number ${QUOTE_A}`],
     ['{"a":true}', `json: cannot unmarshal bool ${QUOTE_A}`],
     ['{"a":["x"]}', `json: cannot unmarshal array ${NESTED_A}`],
@@ -66,6 +68,78 @@ Deno.test("readTagsFile() rejects an invalid file with the cause", () => {
   throws(() => readTagsFile("/d", new FakeFiles({ "/d/x": "" })), {
     message: "Failed to read tags file: read /d: is a directory",
   });
+});
+
+/** Returns what follows the line number in the error about a file with invalid syntax. */
+function adviceOn(read: (path: string, files: FakeFiles) => unknown, text: string): string | undefined {
+  try {
+    read("/f", new FakeFiles({ "/f": text }));
+  } catch (error) {
+    return /\(line \d+\)(?:\. )?(.*)$/.exec((error as Error).message)?.[1];
+  }
+}
+
+const READERS = [
+  [readTagsFile, TAGS_FORM, '{\n  "a": "b"\n}'],
+  [readKeyringFile, KEYS_FORM, `[\n  "${KEY16}"\n]`],
+] as const;
+
+Deno.test("the error about a tags or keyring file that is not JSON shows the form that the file needs", () => {
+  for (const [read, form, json] of READERS) {
+    const texts = [
+      "tier=web\n",
+      "Tier: web\n",
+      "name=web\n",
+      "# Tags\n\nfleet=a\n",
+      "- web\n",
+      '"a": "b"',
+      `${KEY16}\n${KEY24}\n`,
+      `\`\`\`json\n${json}\n\`\`\`\n`,
+      `'${json}'`,
+    ];
+    for (const text of texts) equal(adviceOn(read, text), form, text);
+  }
+  equal(adviceOn(readTagsFile, "[tags]\ntier=web\n"), TAGS_FORM);
+  equal(adviceOn(readKeyringFile, `{${KEY16}}`), KEYS_FORM);
+});
+
+Deno.test("zero bytes in a tags or keyring file are blamed on UTF-16 only if the file is in UTF-16", () => {
+  for (const [read, form, json] of READERS) {
+    for (const text of ["\0", "\0".repeat(64), json.slice(0, 1) + "\0".repeat(64), `${json}\0\0\0\0`]) {
+      const advice = `The file contains zero bytes, so it may be damaged. ${form}`;
+      equal(adviceOn(read, text), advice, JSON.stringify(text));
+    }
+    for (const text of [json.replace(/./gs, "$&\0"), json.replace(/./gs, "\0$&")]) {
+      equal(adviceOn(read, text), "The file seems to be in UTF-16. Save it as UTF-8", JSON.stringify(text));
+    }
+  }
+});
+
+Deno.test("the error about a tags or keyring file names no-break spaces, unless they are inside a string", () => {
+  const advice = "Replace the no-break spaces or other special spaces with ordinary spaces";
+  for (const [read, , json] of READERS) {
+    for (const space of "\u00a0\u202f\u2003\u3000\u200b") {
+      for (const text of [json.replaceAll(" ", space), space + json, json + space]) {
+        equal(adviceOn(read, text), advice, JSON.stringify(text));
+      }
+    }
+    // This is how a no-break space in Windows-1252 is decoded.
+    equal(adviceOn(read, json.replaceAll(" ", "\ufffd")), "Save the file as UTF-8");
+  }
+  equal(adviceOn(readTagsFile, '{"a":"\u00a0", b:"c"}'), "Put the key in double quotes");
+});
+
+Deno.test("a typo in a tags or keyring file gets advice about the typo", () => {
+  const cases = [
+    ['{"a": True}', "Write true and false in lowercase, and put strings in double quotes"],
+    ['\r\n {a: "b"}', "Put the key in double quotes"],
+    ['# Tags\n# of this host\n{"a": "b"}', "JSON does not allow comments: remove the comment"],
+    ['// Tags\n{"a": "b"}', "Put strings in double quotes. JSON does not allow comments"],
+    ['/* Tags\n */ {"a": "b"}', "Put strings in double quotes. JSON does not allow comments"],
+    ['{"a": "b"}\n```', ""],
+  ] as const;
+  for (const [text, advice] of cases) equal(adviceOn(readTagsFile, text), advice, text);
+  equal(adviceOn(readKeyringFile, `["${KEY16}" "${KEY24}"]`), "Add a comma before it");
 });
 
 Deno.test("writeTagsFile() writes the format of the Go agents", async () => {
@@ -107,10 +181,16 @@ Deno.test("readKeyringFile() rejects an invalid file with the cause", () => {
   const cases: readonly (readonly [json: string, message: string])[] = [
     ["[]", "Keyring file contains no keys"],
     ["null", "Keyring file contains no keys"],
-    ["{}", "Failed to decode keyring file: json: cannot unmarshal object into Go value of type []string"],
+    [
+      "{}",
+      `Failed to decode keyring file: json: cannot unmarshal object into Go value of type []string. ${KEYS_FORM}`,
+    ],
     ["", "Failed to decode keyring file: unexpected end of JSON input (the file is empty)"],
     [KEY16, 'Failed to decode keyring file: it has only a key. Write it as a list: ["KEY"]'],
-    ["[1]", "Failed to decode keyring file: json: cannot unmarshal number into Go value of type string"],
+    [
+      "[1]",
+      `Failed to decode keyring file: json: cannot unmarshal number into Go value of type string. ${KEYS_FORM}`,
+    ],
     [
       '["!!"]',
       "Failed to decode key from keyring: illegal base64 data at input byte 0. Correct key 1 in the list",

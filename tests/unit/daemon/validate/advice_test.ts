@@ -80,6 +80,20 @@ Deno.test("validate suggests a fix for common JSON syntax mistakes", async () =>
   for (const [json, advice] of cases) equal((await validate(json!)).split(". ").at(-1), advice, json);
 });
 
+Deno.test("validate does not suggest quotes for no-break spaces, or for a file that is not JSON", async () => {
+  const form = 'Write the file as JSON, in the form {"OPTION": "VALUE"}';
+  const cases = [
+    [
+      '{\n\u00a0\u00a0"bind": "a"\n}',
+      "Replace the no-break spaces or other special spaces with ordinary spaces",
+    ],
+    ["tags:\n  role: web\n", form],
+    ['```json\n{"bind": "a"}\n```', form],
+    ["\0".repeat(64), `The file contains zero bytes, so it may be damaged. ${form}`],
+  ] as const;
+  for (const [json, advice] of cases) equal((await validate(json)).replace(/^.*?\. /, ""), advice, json);
+});
+
 Deno.test("the advice for an address in use depends on the error's cause, not on the words in its message", async () => {
   const advise = (error) => configFailure(error, {}, new FakePlatform({}));
   const cause = new ListenError("unix", true, "listen unix /run/DNS/rpc: taken");
