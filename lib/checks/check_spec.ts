@@ -48,7 +48,6 @@ const THRESHOLD_MAX = 100;
 /** RFC 9110, 5.1. The excluded headers would change how the request ends. */
 const HEADER_NAME = /^(?!(?:connection|content-length|transfer-encoding)$)[\w!#$%&'*+.^`|~-]+$/i;
 
-/** An unencoded `/`, `#` or `?` in a password ends the URL's host part early. */
 const PASSWORD_ADVICE =
   ". Special characters in a password must be percent-encoded, such as %2F for / and %23 for #";
 
@@ -88,7 +87,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
       "An 'http://' or 'https://' URL. The check passes if a GET request returns a status from 200 to 299.",
     read(value) {
       const url = typeof value === "string" && /^https?:\/\//i.test(value) ? URL.parse(value) : null;
-      const advice = typeof value === "string" && value.includes("@") ? PASSWORD_ADVICE : "";
+      const advice = typeof value === "string" && hasUnencodedPassword(value) ? PASSWORD_ADVICE : "";
       check(url !== null && url.port !== "0", `a URL such as "http://127.0.0.1:8080/health"${advice}`);
       return { kind: "http", target: url.href };
     },
@@ -259,4 +258,11 @@ function withAuthorities(spec: CheckSpec, files: Pick<Files, "readText">): Check
   const authorities = orExplain("Invalid check: 'tls_ca_file'", () => files.readText(spec.caFile));
   if (authorities.includes("-----BEGIN CERTIFICATE-----")) return { ...spec, authorities };
   throw new ConfigError(`Invalid check: 'tls_ca_file': ${spec.caFile} contains no PEM certificate`);
+}
+
+/** An unencoded `/`, `\`, `#` or `?` ends a URL's host part early, so the start of the password is read as a port. */
+function hasUnencodedPassword(url: string): boolean {
+  const [, port, rest] = /^https?:\/\/[^/\\?#]*:([^/\\?#:]+)[/\\?#].*@(.*)$/i.exec(url) ?? [];
+  // After a mistyped port or a placeholder such as `${PORT}`, the `@` belongs to the path or the query.
+  return port !== undefined && !/^\d{1,5}$|\$\{|port/i.test(port) && URL.canParse(`http://${rest}`);
 }

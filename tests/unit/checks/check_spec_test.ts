@@ -68,6 +68,26 @@ Deno.test("serf validate advises percent-encoding a password in a refused URL, a
   }
 });
 
+Deno.test("serf validate mentions the password only if the password makes a URL invalid", async () => {
+  const validateUrl = (http: string) => validate({ checks: [{ tags: { web: "80" }, http }] });
+  const otherFaults = [
+    "me:pw@localhost/",
+    "me:p/w@localhost/",
+    "ftp://me:pw@localhost/",
+    "http://me:pw@localhost:${PORT}/",
+    "http://me:pw@localhost:0/",
+    "http://me:pw@local host/",
+    "http://me:pw@localhost:${WEB}/users/a@b",
+    "http://localhost:$PORT/?mail=a@b.example",
+    "http://localhost:<port>/@me",
+    "http://localhost:80800/@me",
+  ];
+  for (const url of otherFaults) match(await validateUrl(url), /must be a URL such as "\S+"$/, url);
+  for (const user of ["me@b.example:p/w", "me:p:w/x@y", "me:$ecret#", "me:123456?", "me:p\\w"]) {
+    match(await validateUrl(`HTTPS://${user}@localhost:8443/`), /must be percent-encoded/, user);
+  }
+});
+
 Deno.test("serf validate rejects checks whose tags are too large together, or whose tags or names conflict", async () => {
   const long = (key: string) => ({ ...WEB, tags: { [key]: "x".repeat(200) } });
   match(
