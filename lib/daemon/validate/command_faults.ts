@@ -20,19 +20,30 @@ import type { FileFinding, Setting } from "./file_faults.ts";
  * a text, or as a keyword for {@linkcode faultText}. Does not run the scripts.
  */
 const CHECK = `
+set -f
 cr=$(printf '\\r') user=
 say() { printf '%s %s\\n' "$FILE" "$1"; }
+absent() { user=\${user:-$(id -un 2> /dev/null)}; say "$1does not exist for the user $user$2"; }
+interpreter() {
+  [ $# -eq 0 ] || [ -e "$1" ] || case $1 in
+    /*) absent "needs the interpreter $1, which " ". Install it, or correct the script's #! line" ;;
+    *) say "needs the interpreter $1, which does not exist in $PWD. Use an absolute path in the script's #! line" ;;
+  esac
+}
 while IFS= read -r FILE; do
   if [ ! -e "$FILE" ]; then
     case $FILE in
-      /*) user=\${user:-$(id -un 2> /dev/null)}; say "does not exist for the user $user" ;;
+      /*) absent ;;
       *) say "does not exist in $PWD. Use an absolute path" ;;
     esac
   elif [ ! -f "$FILE" ]; then say 'is not a file'
   elif [ ! -x "$FILE" ]; then say mode
   elif [ -r "$FILE" ]; then
     IFS= read -r first < "$FILE"
-    case $first in '#!'*"$cr") say lineEnds ;; esac
+    case $first in
+      '#!'*"$cr") say lineEnds ;;
+      '#!'*) interpreter \${first#??} ;;
+    esac
   fi
 done`;
 

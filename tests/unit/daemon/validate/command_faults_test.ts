@@ -68,6 +68,45 @@ Deno.test({
 });
 
 Deno.test({
+  name: "findCommandFaults() names a script's interpreter if it does not exist",
+  ignore: Deno.build.os === "windows",
+  async fn() {
+    const missing = (name: string) => `needs the interpreter ${name}, which does not exist for the user U`;
+    const advice = ". Install it, or correct the script's #! line";
+    const cases = [
+      ["#!/none/bash\necho\n", missing("/none/bash") + advice],
+      ["#! \t/none/python3\t-u --token=s3cret", missing("/none/python3") + advice],
+      ["#!/bin/s*\n", missing("/bin/s*") + advice],
+      [
+        "#!sh\n",
+        `needs the interpreter sh, which does not exist in ${Deno.cwd()}. Use an absolute path in the script's #! line`,
+      ],
+      ["#!/bin/sh\r\n", "has Windows line endings. Run: sed -i 's/\\r$//' 'FILE'"],
+      ["#! /bin/sh -e\n", undefined],
+      // The agent can have another PATH, and `env` itself names a program that it cannot find.
+      ["#!/usr/bin/env none\n", undefined],
+      // The shell runs these scripts itself.
+      ["#!\n", undefined],
+      ["echo\n#!/none/bash\n", undefined],
+      ["", undefined],
+    ] as const;
+    const path = await Deno.makeTempFile();
+    try {
+      await Deno.chmod(path, 0o755);
+      const settings = readSettingsOf("/c", JSON.stringify({ event_handlers: [path] }), []);
+      for (const [script, fault] of cases) {
+        await Deno.writeTextFile(path, script);
+        const [found] = await findCommandFaults(settings, platform);
+        const text = found?.text.replaceAll(path, "FILE").replace(/user \S*\. /, "user U. ");
+        deepEqual(text, fault && `FILE ${fault}`, script);
+      }
+    } finally {
+      await Deno.remove(path);
+    }
+  },
+});
+
+Deno.test({
   name: "warnOfHandlers() logs each script that cannot start once",
   ignore: Deno.build.os === "windows",
   fn: () =>
