@@ -280,3 +280,34 @@ Deno.test("resolveConfig() takes timings from the profile, unless they are set",
   deepEqual((await timings({ probeIntervalMs: 200 })).slice(0, 2), [200, 100]);
   deepEqual((await timings({ probeIntervalMs: 9_000 })).slice(0, 2), [9_000, 500]);
 });
+
+Deno.test("resolveConfig() suggests -iface if the bind address names an interface and cannot be resolved", async () => {
+  const world = { interfaces: [ETH, { ...ETH, host: "10.0.0.2", label: "eth0:1" }], bareInterfaces: ["wg0"] };
+  const advice = (name: string) =>
+    `. ${name} is a network interface. Remove it from the bind address, and use -iface=${name} ` +
+    "('interface' in a config file)";
+  const cases = [
+    ["eth0", `lookup eth0: no such host${advice("eth0")}`],
+    ["eth0:7947", `lookup eth0: no such host${advice("eth0")}`],
+    ["eth0:1", `lookup eth0: no such host${advice("eth0:1")}`],
+    ["wg0", `lookup wg0: no such host${advice("wg0")}`],
+    ["eth1", "lookup eth1: no such host"],
+  ] as const;
+  for (const [bind, text] of cases) {
+    await rejects(resolve({ bind }, world), {
+      name: "ConfigError",
+      message: `Invalid bind address: ${text}`,
+    });
+  }
+  const followed = await resolve({ bind: ":7947", interfaceName: "eth0" }, world);
+  deepEqual(followed.config.bind, { host: "10.0.0.1", port: 7947 });
+});
+
+Deno.test("resolveConfig() treats a bind address as a host name even if an interface has the same name", async () => {
+  const world = { interfaces: [ETH], hosts: { eth0: ["10.0.0.9"] } };
+  const { config, notices } = await resolve({ bind: "eth0" }, world);
+  deepEqual([config.bind, notices], [{ host: "10.0.0.9", port: 7946 }, []]);
+  await rejects(resolve({ bind: "eth0:99999" }, world), {
+    message: "Invalid bind address: address 99999: invalid port",
+  });
+});
