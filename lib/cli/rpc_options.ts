@@ -19,9 +19,9 @@ import { unicodePattern } from "../base/unicode_pattern.ts";
 import type { ClientPlatform } from "../platform/platform.ts";
 import { connectWithFoundToken } from "../rpc/local_login.ts";
 import { clustersInsteadOf, type LocalAgent, StoppedClusterError } from "../rpc/named_agent.ts";
-import { RpcClient } from "../rpc/rpc_client.ts";
+import { CLIENT_CLOSED, RpcClient } from "../rpc/rpc_client.ts";
 import { RpcErrorText } from "../rpc/rpc_error.ts";
-import { chosenAgent, clusterFlag } from "./chosen_agent.ts";
+import { chosenAgent, chosenCluster, clusterFlag } from "./chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "./command.ts";
 import { flag, type FlagSpec } from "./flags.ts";
 import { printable } from "./output.ts";
@@ -173,7 +173,22 @@ export function adviseOnConnection(context: CommandContext, failure: unknown): v
     ui.err(`Remove the quotes and spaces in the value of ${source}\n`);
   } else if (isAbsence(failure)) {
     ui.err(printable`No agent is running at ${address}. ${absenceAdvice(address, context.platform)}\n`);
-  }
+  } else adviseOnPort(context, failure);
+}
+
+/**
+ * A gossip port accepts the connection, and closes it when it reads the handshake. On port 7373, the likelier cause is
+ * an agent that is stopping, or a tunnel with no agent behind it.
+ */
+function adviseOnPort(context: CommandContext, failure: unknown): void {
+  if (errorText(failure) !== `${NOT_CONNECTED}: ${CLIENT_CLOSED}`) return;
+  const address = agentIfChosen(context)?.address;
+  // With `-cluster`, the address comes from the agent itself.
+  if (address === undefined || /^unix:|:7373$/.test(address) || chosenCluster(context) !== undefined) return;
+  context.platform.ui.err(
+    printable`${address} closed the connection without a reply, so it may be the gossip port. ` +
+      "Use the RPC port, which is 7373 by default\n",
+  );
 }
 
 function absenceAdvice(address: string, host: TokenHost): string {
@@ -288,6 +303,7 @@ export async function withPipelinedClient(
     await orFail(NOT_CONNECTED, client.accepted);
     return await work ?? 0;
   } catch (error) {
+    adviseOnPort(context, error);
     adviseOnToken(context, error);
     throw error;
   } finally {

@@ -264,6 +264,44 @@ Deno.test("every client command reports that the agent closed the connection", a
   }
 });
 
+const CLOSED_AT_ONCE = "Error connecting to Serf agent: client closed\n";
+
+Deno.test("every client command suspects the gossip port if the handshake gets no reply", async () => {
+  const err = "127.0.0.1:7946 closed the connection without a reply, so it may be the gossip port. " +
+    "Use the RPC port, which is 7373 by default\n";
+  for (const [, command, ...args] of CLIENT_COMMANDS) {
+    const agent = new FakeAgent(() => ({ close: true }));
+    const expected = { code: 1, out: CLOSED_AT_ONCE, err };
+    deepEqual(await run(agent, command!, "-rpc-addr=127.0.0.1:7946", ...args), expected, command);
+    agent.fake.environment["SERF_RPC_ADDR"] = "127.0.0.1:7946";
+    deepEqual(await run(agent, command!, ...args), expected, command);
+  }
+});
+
+Deno.test("the gossip port is not suspected for port 7373, a Unix socket, or an agent that has replied", async () => {
+  for (const flags of [[], ["-rpc-addr=[::1]:7373"], ["-rpc-addr=unix:/run/a:1"]]) {
+    const agent = new FakeAgent(() => ({ close: true }));
+    deepEqual(await run(agent, "members", ...flags), { code: 1, out: CLOSED_AT_ONCE, err: "" });
+  }
+  for (const [prefix, command, ...args] of CLIENT_COMMANDS) {
+    const agent = new FakeAgent((request) => request.command === "handshake" ? undefined : { close: true });
+    deepEqual(
+      await run(agent, command!, "-rpc-addr=127.0.0.1:7374", ...args),
+      { code: 1, out: `${prefix}: client closed\n`, err: "" },
+    );
+  }
+  const refusing = answering("handshake", { error: "Unsupported IPC version", close: true });
+  equal((await run(refusing, "members", "-rpc-addr=127.0.0.1:7374")).err, "");
+});
+
+Deno.test("the gossip port is not suspected for the address that a cluster's agent published", async () => {
+  const agent = new FakeAgent(() => ({ close: true }));
+  const files = { "/etc/serf@cache/cluster.json": "{}", "/run/serf@cache/address": "127.0.0.1:25001" };
+  Object.assign(agent.fake, { files: new FakeFiles(files) });
+  agent.fake.environment["SERF_CLUSTER"] = "cache";
+  deepEqual(await run(agent, "members"), { code: 1, out: CLOSED_AT_ONCE, err: "" });
+});
+
 Deno.test("the agent's address and token come from the flag, else from the environment, else from the default", async () => {
   const agent = new FakeAgent();
   await run(agent, "leave");
