@@ -1,6 +1,6 @@
 /** Builds the messages that describe a rollback, and the advice shown when a rollout or rollback fails. */
 import { printableLine } from "../../base/printable.ts";
-import { shellWord } from "../../base/shell_command.ts";
+import { shellCommand, shellWord } from "../../base/shell_command.ts";
 import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import { Capability, capabilityOf } from "../../deploy/model/capability.ts";
@@ -66,7 +66,7 @@ function destinationsText({ to, others = [] }: RollbackPlan): string {
   return [versionText(to), ...rest].join(", and ");
 }
 
-export function nothingLeftText(plan: RolloutPlan): string {
+export function nothingLeftText(plan: RolloutPlan, name: string): string {
   const absent = absentTexts(plan);
   const who = absent.length === 0
     ? "no host"
@@ -80,7 +80,7 @@ export function nothingLeftText(plan: RolloutPlan): string {
       text,
       ...present ? [presentText(present)] : [],
       ...absent,
-      "To go further back, add a version that 'serf deployed -history' shows",
+      `To go further back, add a version that '${shellCommand("serf deployed -history", { name })}' shows`,
       ...advice ? [advice] : [],
     ].join(". "),
   );

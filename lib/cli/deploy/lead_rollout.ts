@@ -73,7 +73,7 @@ export async function leadRollback(context: CommandContext): Promise<number> {
     await checkPlan(context, client, request, plan);
     const isDone = hasNothingToDo(plan);
     if (!isDone && !request.dryRun) return await run(context, client, request, plan);
-    if (isText) ui.out(`${isDone ? nothingLeftText(plan) : takingBackText(plan.wayBack!)}\n`);
+    if (isText) ui.out(`${isDone ? nothingLeftText(plan, name) : takingBackText(plan.wayBack!)}\n`);
     return isDone && isText ? planExitCode(plan) : printPlan(context, plan);
   });
 }

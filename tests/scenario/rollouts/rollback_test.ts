@@ -120,7 +120,10 @@ scenario(
   async (world, lb, ...hosts) => {
     for (const version of ["v1", "v2", "v3"]) await retain(world, version);
     equal((await world.run(lb, "rollback -observe=0s deploy")).summary, "Done: 2 ok. Retained");
-    match((await world.run(hosts[0], "rollback deploy")).output, /^Nothing is left to do/);
+    const { output } = await world.run(hosts[0], "rollback deploy");
+    match(output, /^Nothing is left to do/);
+    const advised = /a version that 'serf (deployed .*?)' shows/.exec(output)![1]!;
+    match((await world.run(lb, advised)).output, /^deploy +v1 /m);
     deepEqual(versionsOf(...hosts), ["v2", "v2"]);
     await world.run(lb, "rollback -observe=0s deploy v1");
     deepEqual([versionsOf(...hosts), (await world.run(lb, "retained deploy")).output], [["v1", "v1"], "v1"]);
