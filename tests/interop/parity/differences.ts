@@ -99,7 +99,7 @@ const EVERYWHERE: readonly Difference[] = [
   ],
   [
     "Where no name server answers, Go tells how it failed, Deno 2.9 that it is temporary, and Deno 2.4 nothing.",
-    /(lookup \S*): (?:read udp \S+: i\/o timeout|dial udp \S+: connect: network is unreachable|Temporary failure in name resolution|device or resource busy)/g,
+    /(lookup \S*): (?:read udp \S+: (?:i\/o timeout|read: connection refused)|dial udp \S+: connect: network is unreachable|Temporary failure in name resolution|device or resource busy)/g,
     "$1: no such host",
   ],
   [
