@@ -3,7 +3,19 @@ import { type Differences, FILE_FORMS, RUNS } from "../interop/parity/difference
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
 export const CORRECTIONS: Differences = {
-  commands: [...RUNS.commands],
+  commands: [
+    ...RUNS.commands,
+    [
+      "A command warns if two filters name the same tag.",
+      /^Warning: Only the last -tag filter for 'role' counts\. To match one of several values, use alternatives, as in -tag 'role=\(web\|db\)'\n/gm,
+      "",
+    ],
+    [
+      "A query warns about an empty filter.",
+      /^Warning: The -tag filter for 'none' matches every member, because a value is empty\. Check for an unset shell variable\n/gm,
+      "",
+    ],
+  ],
   starts: [
     ...RUNS.starts,
     [
