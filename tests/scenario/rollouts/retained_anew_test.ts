@@ -183,6 +183,33 @@ releaseScenario(
   },
 );
 
+releaseScenario(
+  "A rollback of all hosts does not warn about a failed rollback's version if one host keeps that version",
+  webHosts(2),
+  async (fleet, w1) => {
+    await retainByFailedRollback(fleet, w1);
+    const { exitCode, output } = await fleet.rollBack();
+    equal(exitCode, 0);
+    equal(output.includes("still retained"), false);
+    await fleet.endsOn({ w1: "v1", w2: "v2" }, "v2");
+  },
+);
+
+releaseScenario(
+  "A rollback does not warn about a version that the rollback of an earlier release retained",
+  webHosts(2),
+  async (fleet) => {
+    await fleet.retain("v1", "v2");
+    await fleet.rollBack();
+    await fleet.rollOut("v3");
+    await fleet.rollOut("v4");
+    const { exitCode, output } = await fleet.rollBack();
+    equal(exitCode, 0);
+    equal(output.includes("still retained"), false);
+    await fleet.endsOn({ w1: "v3", w2: "v3" }, "v1");
+  },
+);
+
 const LARGE_EVENTS = { options: { user_event_size_limit: 2_048 } };
 
 // A plan omits long payloads.
