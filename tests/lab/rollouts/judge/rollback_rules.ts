@@ -134,7 +134,9 @@ export class RollbackRules {
     const wasNamed = this.#commands.some((each) =>
       each.isRollback && each.startMs < startMs && each.payload === value && each.exitCode !== 0
     );
-    return wasNamed && this.world.hosts.some(({ up }) => !up.always(startMs, endMs)) &&
+    // A host that never started is not a member, so it cannot be running the value.
+    const isAway = ({ up }: Host) => up.ever(-Infinity, startMs) && !up.always(startMs, endMs);
+    return wasNamed && this.world.hosts.some(isAway) &&
       output.includes(`Warning: ${value} is still retained from an earlier rollback`);
   }
 
