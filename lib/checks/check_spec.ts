@@ -262,7 +262,8 @@ function withAuthorities(spec: CheckSpec, files: Pick<Files, "readText">): Check
 
 /** An unencoded `/`, `\`, `#` or `?` ends a URL's host part early, so the start of the password is read as a port. */
 function hasUnencodedPassword(url: string): boolean {
-  const [, port, rest] = /^https?:\/\/[^/\\?#]*:([^/\\?#:]+)[/\\?#].*@(.*)$/i.exec(url) ?? [];
+  const [, port, rest] = /^https?:\/\/[^/\\?#]*:([^/\\?#:]+):*[/\\?#].*@(.*)$/i.exec(url) ?? [];
   // After a mistyped port or a placeholder such as `${PORT}`, the `@` belongs to the path or the query.
-  return port !== undefined && !/^\d{1,5}$|\$\{|port/i.test(port) && URL.canParse(`http://${rest}`);
+  const isPort = /^\d{1,5}$|\$\{|(?<![a-z])port(?![a-z\d])/i;
+  return port !== undefined && !isPort.test(port) && URL.canParse(`http://${rest}`);
 }

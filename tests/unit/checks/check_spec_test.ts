@@ -83,7 +83,8 @@ Deno.test("serf validate mentions the password only if the password makes a URL 
     "http://localhost:80800/@me",
   ];
   for (const url of otherFaults) match(await validateUrl(url), /must be a URL such as "\S+"$/, url);
-  for (const user of ["me@b.example:p/w", "me:p:w/x@y", "me:$ecret#", "me:123456?", "me:p\\w"]) {
+  const passwords = ["p:w/x@y", "$ecret#", "123456?", "p\\w", "Support#1", "Portal/1", "ab:/c"];
+  for (const user of ["me@b.example:p/w", ...passwords.map((password) => `me:${password}`)]) {
     match(await validateUrl(`HTTPS://${user}@localhost:8443/`), /must be percent-encoded/, user);
   }
 });
