@@ -10,7 +10,6 @@ import { unicodePattern } from "../base/unicode_pattern.ts";
 import type { FlagSpec, GivenFlag, ParsedFlags } from "./flags.ts";
 import type { CommandSpec } from "./help.ts";
 import { hasKey, HIDDEN, hideKeys } from "./hidden_key.ts";
-import { emptyValueWarning } from "./value_checks.ts";
 
 /**
  * Matches a flag that follows any kind of space. Text pasted from a web page can contain spaces such as U+00A0, which
@@ -35,7 +34,7 @@ export function argumentWarnings(spec: CommandSpec, flags: ParsedFlags): string[
     ...isIgnored ? [`'serf ${spec.name}' ignores the argument '${firstArgument(spec, flags)}'`] : [],
     ...flagsInRest.map((arg) => `'${nameIn(arg)}' was not read as a flag. Put it before the other arguments`),
     ...inner.map((name) => `'-${name}' has no effect inside another argument. ${SEPARATE}`),
-    ...empty.map(emptyValueWarning),
+    ...empty.map((name) => `-${name} has no value, so it is ignored. Check for an unset shell variable`),
     ...flags.given.flatMap(separateBoolean),
     ...spec.flags.flatMap((each) => valueWarnings(each, flags)),
   ];

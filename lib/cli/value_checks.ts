@@ -14,12 +14,10 @@ const INNER_ENCRYPT = /\s--?encrypt(?:=|\s+)(\S+)/;
 
 const UNSET_VARIABLE = "Check for an unset shell variable";
 
-export function emptyValueWarning(name: string): string {
-  return `-${name} has no value, so it is ignored. ${UNSET_VARIABLE}`;
-}
-
-export function checkNotEmpty(name: string, values: readonly string[]): string[] {
-  return values.at(-1) === "" ? [emptyValueWarning(name)] : [];
+export function checkTokenDirectory(name: string, values: readonly string[]): string[] {
+  return values.at(-1) === ""
+    ? [`-${name} has no value, so it doesn't enable tokens. ${UNSET_VARIABLE}`]
+    : [];
 }
 
 export function checkOneKey(name: string, values: readonly string[]): string[] {

@@ -11,7 +11,7 @@ import { flaggedCluster } from "../chosen_agent.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import type { FlagKind, FlagSpec, ParsedFlags, ValueCheck } from "../flags.ts";
 import { parseTags } from "../tag_flags.ts";
-import { checkNoInnerKey, checkNotEmpty, checkTags } from "../value_checks.ts";
+import { checkNoInnerKey, checkTags, checkTokenDirectory } from "../value_checks.ts";
 
 /** The name of the list that collects the values of `-config-file` and `-config-dir`. */
 export const CONFIG_PATHS = "config-paths";
@@ -60,7 +60,7 @@ const FLAG_KINDS: Readonly<Record<OptionType, FlagKind>> = {
 const VALUE_CHECKS: Readonly<Record<string, ValueCheck>> = {
   "tag": (name, values) => [...checkTags(name, values), ...checkNoInnerKey(name, values)],
   "event-handler": checkNoInnerKey,
-  "token-dir": checkNotEmpty,
+  "token-dir": checkTokenDirectory,
 };
 
 /** Runs an agent until a signal or `serf leave` stops it. */

@@ -110,7 +110,10 @@ testRow(
   ],
 );
 
-testRow("an empty -token-dir", /^-token-dir has no value, so it is ignored/, ["agent -token-dir="], [
+testRow("an empty -token-dir", /^-token-dir has no value, so it doesn't enable tokens/, [
+  "agent -token-dir=",
+  "agent -token-dir=/run/serf -token-dir=",
+], [
   "agent -token-dir=/run/serf",
   "agent -token-dir= -token-dir=/run/serf",
 ]);
