@@ -11,6 +11,11 @@ export const CORRECTIONS: Differences = {
       "",
     ],
     [
+      "serf keys warns if it gets several keys.",
+      /^Warning: -install takes one key, so only the last one counts\. Run a separate command for each key\n/gm,
+      "",
+    ],
+    [
       "A query warns about an empty filter.",
       /^Warning: The -tag filter for 'none' matches every member, because a value is empty\. Check for an unset shell variable\n/gm,
       "",
