@@ -143,6 +143,7 @@ export class Program {
         this.#signals.set(name, listeners.add(listener));
         return () => listeners.delete(listener);
       },
+      keepExitStatuses() {},
       onFault() {},
       onStall: (listener) => this.#onStall = listener,
     };
