@@ -20,6 +20,9 @@ const PROXIES = Object.fromEntries(
     return value === undefined ? [] : [[name, value]];
   }),
 );
+/** By default, newer versions of buildah raise the hard limits, and fail on hosts where even root cannot do that. */
+const LIMITS = ["--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024"];
+const BUILD_OPTIONS = ["--isolation=chroot", "--pull-never", ...LIMITS];
 
 interface Image {
   readonly directory: string;
@@ -52,7 +55,7 @@ export async function buildOurs(folder: string, tag: string, ...args: string[]):
 }
 
 export async function build(folder: string, tag: string, ...args: string[]): Promise<Image> {
-  await buildah(folder, "bud", "--isolation=chroot", "--pull-never", `--tag=${tag}`, ...args, "context");
+  await buildah(folder, "bud", ...BUILD_OPTIONS, `--tag=${tag}`, ...args, "context");
   const { OCIv1: { config } } = JSON.parse(await buildah(folder, "inspect", "--type=image", tag));
   const directory = await buildah(folder, "mount", await buildah(folder, "from", "--pull-never", tag));
   const { Env = [], Entrypoint = [], Cmd = [], StopSignal = "SIGTERM" } = config;
