@@ -1,7 +1,7 @@
 /** The static executable on hosts that have no glibc, or that have an unusual one. */
 import { ROOT } from "../../scripts/support/root.ts";
 import { commandAt, runCommand, withAgents } from "../lab/agents.ts";
-import { STATIC } from "../lab/binaries.ts";
+import { isStatic, STATIC } from "../lab/binaries.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { needing, program } from "../support/capabilities.ts";
 import { shell } from "../support/installation.ts";
@@ -89,6 +89,10 @@ testRoot("a static agent can call its own C library, so it raises its open file 
     const { pid } = await start({ binary, name: "bare", host: "127.17.2.1" });
     match(await Deno.readTextFile(`/proc/${pid}/limits`), /Max open files +900 +900/);
   });
+});
+
+Deno.test(needing([STATIC_BUILD], "the static executable starts with the mark that install.sh reads"), () => {
+  ok(isStatic(STATIC!));
 });
 
 Deno.test(

@@ -61,10 +61,18 @@ function lookupTable(names: readonly string[]): string {
   ].join("\n");
 }
 
+/** Keeps {@linkcode STATIC_MARK} in the first 4 KiB. By default, binutils 2.44 puts notes after the read-only data. */
+const NOTES_SCRIPT = `SECTIONS {
+  .note.gnu.property : { *(.note.gnu.property) }
+  .note.ABI-tag : { *(.note.ABI-tag) }
+  .note.serf : { *(.note.serf) }
+} INSERT AFTER .note.gnu.build-id;`;
+
 /** Puts the runtime after the C library. Its segments keep their distances, because its code uses relative addresses. */
 export function linkerScriptOf({ loaded, tls, landmarks }: RuntimeImage, { tlsSide }: Architecture): string {
   const at = (address: number) => `ADDR(.runtime0) + ${address}`;
   return [
+    NOTES_SCRIPT,
     tlsScript(tls, tlsSide),
     "SECTIONS {",
     ...loaded.map(({ address }, i) =>
