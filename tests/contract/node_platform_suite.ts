@@ -36,6 +36,8 @@ Deno.test(
       await world.until(() => v4.sink.packets.length === 1 && v6.sink.packets.length === 1);
     } finally {
       world.close();
+      // Deno 2.4 closes a server with a timer, which would count as a leak.
+      await nextTurn();
     }
   },
 );
@@ -106,6 +108,7 @@ Deno.test("Node.js: streams over TCP and Unix sockets transfer bytes both ways, 
     }
   } finally {
     for (const server of servers) server.close();
+    await nextTurn();
     rmSync(directory, { recursive: true });
   }
 });
