@@ -54,6 +54,9 @@ export class ScrapedCluster {
 
   /** Lets virtual time pass. @param lengthMs a multiple of 250. */
   async run(lengthMs: number): Promise<void> {
+    // Starting an agent takes more promise callbacks than `settle` waits for. In a real process, no packet can arrive
+    // between them.
+    await new Promise(setImmediate);
     for (let leftMs = lengthMs; leftMs > 0; leftMs -= STEP_MS) {
       this.network.clock.runFor(STEP_MS);
       const nowMs = Math.round(this.nowMs);
