@@ -31,8 +31,11 @@ async function endings(prefix: readonly string[], hang: "eval" | "run", signals 
       await eventually("the script hangs", PATIENCE_MS, () => Deno.stat(env.READY).catch(() => false));
       const children = `/proc/${child.pid}/task/${child.pid}/children`;
       const pid = prefix.length === 0 ? child.pid : Number(Deno.readTextFileSync(children));
+      // As PID 1, the launcher handles SIGQUIT from the start, but SIGHUP only once it has started the program.
+      const handled = hang === "run" ? ["SIGHUP", "SIGQUIT"] : ["SIGQUIT"];
       await eventually("the launcher handles signals", PATIENCE_MS, () => {
-        return signalsIn(Deno.readTextFileSync(`/proc/${pid}/status`), "SigCgt").includes("SIGQUIT");
+        const caught = signalsIn(Deno.readTextFileSync(`/proc/${pid}/status`), "SigCgt");
+        return handled.every((each) => caught.includes(each));
       });
       // An early SIGHUP must not stop PID 1, because it may mean "reload".
       if (hang === "eval") Deno.kill(pid, "SIGHUP");
