@@ -11,6 +11,7 @@ import {
 } from "../lab/agents.ts";
 import { testOurs } from "../lab/binaries.ts";
 import type { ServiceCheck } from "../../lib/report/service_checks.ts";
+import { Certificates } from "../support/certificates.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 /** Waits until the agent lists exactly these tags of the member `web1`. */
@@ -21,24 +22,13 @@ function hasTags(ours: string, agent: RunningAgent, names: string): Promise<bool
   }, 250);
 }
 
-/** Makes a certificate for localhost, and that of the authority that has signed it. */
-async function certify(directory: string): Promise<{ cert: string; key: string }> {
-  const request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2";
-  const script = `${request} -subj /CN=authority -keyout ca.key -out ca.pem &&
-    ${request} -subj /CN=localhost -keyout key -out cert -CA ca.pem -CAkey ca.key \
-      -addext subjectAltName=DNS:localhost -addext basicConstraints=CA:FALSE`;
-  const { code, stderr } = await runCommand("/bin/sh", ["-c", script], { cwd: directory });
-  equal(code, 0, stderr);
-  return {
-    cert: await Deno.readTextFile(`${directory}/cert`),
-    key: await Deno.readTextFile(`${directory}/key`),
-  };
-}
-
 testOurs(
   "e2e: checks use no proxy, follow no redirect, and verify certificates unless told not to",
   async (ours) => {
     const directory = await Deno.makeTempDir();
+    using made = new Certificates();
+    const authority = await made.authority("authority");
+    const certificate = await made.server({ issuer: authority });
     const local = { hostname: "127.0.0.1", port: 0, onListen() {} };
     const answer = ({ url, headers }: Request) => {
       if (url.endsWith("/moved")) return Response.redirect(new URL("/", url));
@@ -52,7 +42,7 @@ testOurs(
     await using plain = Deno.serve(local, answer);
     // `fetch` refuses this port.
     await using odd = Deno.serve({ ...local, hostname: "127.0.39.1", port: 6667 }, answer);
-    await using secure = Deno.serve({ ...local, ...await certify(directory) }, answer);
+    await using secure = Deno.serve({ ...local, cert: certificate.pem, key: certificate.key }, answer);
     using silent = Deno.listen(local);
     const at = `127.0.0.1:${plain.addr.port}`;
     const tls = secure.addr.port;
@@ -90,7 +80,7 @@ testOurs(
       const env = {
         HTTP_PROXY: `http://${at}`,
         HTTPS_PROXY: `http://${at}`,
-        DENO_CERT: `${directory}/ca.pem`,
+        DENO_CERT: authority.path,
       };
       const args = [`-config-file=${directory}/a.json`];
       const agent = await start({ binary: ours, name: "web1", host: "127.0.39.1", args, env });
@@ -107,7 +97,7 @@ testOurs(
 
 /** Python's server ends a connection without TLS's close_notify. It answers 200 only with the right name and headers. */
 const PYTHON_SERVER = `
-import http.server, ssl
+import http.server, ssl, sys
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         sent = [self.request.asked, self.headers.get_all("Host"), self.headers["X-Token"]]
@@ -115,7 +105,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
     def log_message(*_): pass
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-context.load_cert_chain("cert", "key")
+context.load_cert_chain(*sys.argv[1:])
 context.sni_callback = lambda socket, name, _: setattr(socket, "asked", name)
 server = http.server.HTTPServer(("127.0.39.4", 8443), Handler)
 server.socket = context.wrap_socket(server.socket, server_side=True)
@@ -126,10 +116,16 @@ testOurs(
   "e2e: an HTTPS check uses headers, tls_server_name and tls_ca_file, and tolerates an abrupt close",
   async (ours) => {
     const directory = await Deno.makeTempDir();
-    await certify(directory);
-    const server = new RunningChild("python3", ["-c", PYTHON_SERVER], directory);
+    using made = new Certificates();
+    const authority = await made.authority("authority");
+    const certificate = await made.server({ issuer: authority });
+    const server = new RunningChild(
+      "python3",
+      ["-c", PYTHON_SERVER, certificate.path, certificate.keyPath],
+      directory,
+    );
     const headers = { "host": "shop", "X-Token": "a secret" };
-    const good = { headers, tls_server_name: "localhost", tls_ca_file: `${directory}/ca.pem` };
+    const good = { headers, tls_server_name: "localhost", tls_ca_file: authority.path };
     const checks = Object.entries({
       good,
       ...Object.fromEntries(Object.keys(good).map((key) => [key, { ...good, [key]: null }])),
