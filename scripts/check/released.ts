@@ -23,6 +23,7 @@ export const RELEASES = {
   "1.11.1": "f4612e3c",
   "1.11.2": "6014bca4",
   "1.11.3": "d05856ca",
+  "1.11.4": "8af743b3",
 } as const;
 
 /** The commit of the latest release. */

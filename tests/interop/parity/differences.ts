@@ -141,7 +141,7 @@ const COMMANDS: readonly Difference[] = [
 ];
 
 /** The advice about a tags file or keyring file that is not JSON, or has the wrong shape. */
-export const FILE_FORMS: readonly string[] = [
+const FILE_FORMS: readonly string[] = [
   'Write the file as JSON, in the form {"NAME": "VALUE"}',
   'Write the file as JSON, in the form ["KEY"]',
 ];
