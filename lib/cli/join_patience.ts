@@ -4,6 +4,9 @@
  * Setups for HashiCorp's Serf rely on supervisord to repeat a failed `serf join`. With `autorestart=false`, it does so
  * only within the command's first second. A long wait for the agent uses up that second, so the command must then do its
  * own retries. By default, supervisord also restarts a command that fails later.
+ *
+ * supervisord even repeats a command that succeeds within that second. `serf join SELF PEER` depends on this while PEER
+ * is down, so the command must not spend the second waiting for a name conflict.
  */
 import { errorText } from "../base/error_text.ts";
 import type { ClientPlatform } from "../platform/platform.ts";
@@ -28,6 +31,8 @@ export interface Patience {
   readonly connect: (context: CommandContext) => Promise<RpcClient>;
   /** Calls `join`, and repeats it if necessary. */
   readonly attempt: (join: () => Promise<number>) => Promise<number>;
+  /** True if the command may wait after the join, to warn about a name conflict. */
+  readonly waitsForConflict: boolean;
 }
 
 export function patienceOf(platform: ClientPlatform): Patience {
@@ -36,6 +41,7 @@ export function patienceOf(platform: ClientPlatform): Patience {
     return {
       connect: connectToStartingAgent,
       attempt: (join) => join(),
+      waitsForConflict: true,
     };
   }
   const startMs = clock.nowMs();
@@ -54,5 +60,6 @@ export function patienceOf(platform: ClientPlatform): Patience {
         }
       }
     },
+    waitsForConflict: false,
   };
 }

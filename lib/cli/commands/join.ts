@@ -36,7 +36,7 @@ export default defineCommand({
   }
   if (addresses.length < rest.length) ui.err("Warning: ignoring an empty join address\n");
   const replay = context.flags.bool("replay") ?? false;
-  const { connect, attempt } = patienceOf(context.platform);
+  const { connect, attempt, waitsForConflict } = patienceOf(context.platform);
   return withClient(context, async (client) => {
     const startMs = clock.nowMs();
     const joined = attempt(() => client.join(addresses, replay)).catch((error) => {
@@ -47,7 +47,7 @@ export default defineCommand({
     });
     const contacted = await orFail("Error joining the cluster", joined);
     ui.out(`Successfully joined cluster by contacting ${contacted} nodes.\n`);
-    const warning = await nameConflictWarning(client, clock, startMs);
+    const warning = waitsForConflict ? await nameConflictWarning(client, clock, startMs) : undefined;
     if (warning !== undefined) ui.err(`${warning}\n`);
   }, connect);
 });

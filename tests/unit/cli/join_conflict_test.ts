@@ -10,11 +10,14 @@ interface Setup {
   /** When the agent records a conflict, counted from the start of the command. */
   readonly conflictMs?: number;
   readonly conflictName?: string;
+  readonly env?: Record<string, string>;
   /** Replaces the answers to these commands. */
   readonly answers?: Record<string, Answer>;
 }
 
-async function join({ members = 1, runtime = "deno 2.9.6", conflictMs, conflictName = "a", answers }: Setup) {
+async function join(
+  { members = 1, runtime = "deno 2.9.6", conflictMs, conflictName = "a", env, answers }: Setup,
+) {
   let ms = 0;
   const agent = new FakeAgent(({ command }) => {
     const addresses = ["10.0.0.1:7946", "10.0.0.2:7946"];
@@ -31,6 +34,7 @@ async function join({ members = 1, runtime = "deno 2.9.6", conflictMs, conflictN
     }[command];
   });
   const { fake } = agent;
+  Object.assign(fake.environment, env);
   let code: number | undefined;
   void runCli(["join", "seed"], fake.platform).then((result) => code = result);
   for (;;) {
@@ -56,6 +60,10 @@ Deno.test("join does not wait or ask for a report if the agent knows another mem
   for (const setup of [{ members: 2 }, { runtime: "go1.19" }]) {
     deepEqual(await join({ ...setup, conflictMs: 0 }), { err: "", ms: 0, commands: ["join", "stats"] });
   }
+});
+
+Deno.test("under supervisord, join exits at once after joining the agent itself, so that it is repeated", async () => {
+  deepEqual(await join({ env: { SUPERVISOR_ENABLED: "1" } }), { err: "", ms: 0, commands: ["join"] });
 });
 
 Deno.test("join stays silent after joining the agent itself, even if an earlier join met a conflict", async () => {
