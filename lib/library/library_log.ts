@@ -1,9 +1,9 @@
 /** Forwards log messages to the application's `log` callback. Without a callback, prints only the important ones. */
-import { attempt } from "../base/attempt.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { printableLine } from "../base/printable.ts";
 import { LOST_RESPONSE, NO_NAME_VOTES, SNAPSHOT_IGNORED, UNSAVED_CHANGES } from "../base/recognized_texts.ts";
 import type { Log } from "./member_options.ts";
+import { ignoringWriteErrors } from "./standard_error.ts";
 
 /** The log levels passed to the application. Lower levels are only useful to Serf developers. */
 const LEVEL_NAMES = { [LogLevel.info]: "info", [LogLevel.warn]: "warn", [LogLevel.error]: "error" } as const;
@@ -31,8 +31,7 @@ const MISTAKE = new RegExp([
 /** The default `log` callback. */
 function printMistakes(level: string, text: string): void {
   const line = `${level} ${text}`;
-  // Ignore write errors. Deno throws if standard error goes to a closed pipe or to a file on a full disk.
-  if (MISTAKE.test(line)) attempt(() => console.error(line.replace(MISTAKE, "serf-agent: ")));
+  if (MISTAKE.test(line)) ignoringWriteErrors(() => console.error(line.replace(MISTAKE, "serf-agent: ")));
 }
 
 /**
@@ -40,13 +39,14 @@ function printMistakes(level: string, text: string): void {
  * @param log the application's callback.
  */
 export function createLogger(log: Log = printMistakes): Logger {
+  const write: Log = log === console.error ? (...line) => ignoringWriteErrors(() => log(...line)) : log;
   return {
     enabled: (level) => level >= LogLevel.info,
     log(level, text, lines = "") {
       if (level < LogLevel.info) return;
       const name = LEVEL_NAMES[level as keyof typeof LEVEL_NAMES];
       // Defer the application's callback, because it might throw or call back into the member.
-      queueMicrotask(() => log(name, printableLine(text + lines)));
+      queueMicrotask(() => write(name, printableLine(text + lines)));
     },
   };
 }

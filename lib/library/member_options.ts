@@ -26,7 +26,7 @@ export type Log = (level: "info" | "warn" | "error", text: string) => void;
  *   name: "api-1",
  *   bind: "127.0.0.1:0",
  *   tags: { role: "api" },
- *   log: (level, text) => console.error(level, text),
+ *   log: console.error,
  * };
  * ```
  */

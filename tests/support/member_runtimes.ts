@@ -1,7 +1,6 @@
-/** Runs member_program.ts on each runtime of the library. */
+/** Runs member_program.ts, or another program in this folder, on each runtime of the library. */
 import { ok } from "./assert.ts";
 import { existing } from "../lab/binaries.ts";
-import type { MemberOptions } from "../../mod.ts";
 import { run } from "../../scripts/build/executable/run.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 import { RunningChild } from "./running_child.ts";
@@ -21,32 +20,34 @@ export type Runtime = keyof typeof RUNTIMES;
 /** The bundled program. When it is disposed of, its processes are killed. */
 export class MemberProgram {
   readonly #directory: string;
+  readonly #name: string;
   readonly #children: RunningChild[] = [];
 
-  static async bundle(): Promise<MemberProgram> {
+  static async bundle(name = "member_program"): Promise<MemberProgram> {
     const directory = await Deno.makeTempDir({ prefix: "serf-member-" });
     await Deno.writeTextFile(`${directory}/package.json`, `{ "type": "module" }`);
     const options = ["--quiet", "--frozen", "--code-splitting", "--outdir", directory];
     const result = await run(ROOT, Deno.execPath(), [
       "bundle",
       ...options,
-      "tests/support/member_program.ts",
+      `tests/support/${name}.ts`,
     ]);
     ok(result.ok, result.text);
-    return new MemberProgram(directory);
+    return new MemberProgram(directory, name);
   }
 
-  private constructor(directory: string) {
+  private constructor(directory: string, name: string) {
+    this.#name = name;
     this.#directory = directory;
   }
 
   /** Starts a member, and waits until it runs. @param prefix a command that runs the runtime, such as `nsenter`. */
   async start(
     runtime: Runtime,
-    options: MemberOptions,
+    options: object,
     prefix: readonly string[] = [],
   ): Promise<RunningChild> {
-    const program = [...RUNTIMES[runtime], `${this.#directory}/member_program.js`, JSON.stringify(options)];
+    const program = [...RUNTIMES[runtime], `${this.#directory}/${this.#name}.js`, JSON.stringify(options)];
     const child = new RunningChild("/usr/bin/env", [
       `DENO_DIR=${this.#directory}/cache`,
       ...prefix,
