@@ -37,8 +37,25 @@ export async function acceptNext<Conn extends Deno.Conn>(
   }
 }
 
-export const connect: Connect = ({ host: hostname, port }, signal) =>
-  Deno.connect({ hostname, port, signal });
+/**
+ * `Deno.connect` calls `throwIfAborted` even after it has connected, and then never closes the socket. It therefore gets a
+ * signal that cancels the attempt, but doesn't throw.
+ */
+export const connect: Connect = async ({ host: hostname, port }, signal) => {
+  signal.throwIfAborted();
+  const quiet = new AbortController();
+  quiet.signal.throwIfAborted = () => {};
+  const cancel = () => quiet.abort();
+  signal.addEventListener("abort", cancel);
+  try {
+    const conn = await Deno.connect({ hostname, port, signal: quiet.signal });
+    if (signal.aborted) closeQuietly(conn);
+    return conn;
+  } finally {
+    signal.removeEventListener("abort", cancel);
+    signal.throwIfAborted();
+  }
+};
 
 /** Listens for the gossip transport. */
 export function listen(hostname: string, port: number): Promise<TcpListener & { readonly port: number }> {

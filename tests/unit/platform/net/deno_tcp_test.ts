@@ -1,5 +1,9 @@
-import { tcpListener } from "../../../../lib/platform/net/deno_tcp.ts";
-import { deepEqual, equal } from "../../../support/assert.ts";
+import { connect, tcpListener } from "../../../../lib/platform/net/deno_tcp.ts";
+import { deepEqual, equal, rejects, throws } from "../../../support/assert.ts";
+import { needing, PROC } from "../../../support/capabilities.ts";
+import { fullListener } from "../fakes.ts";
+
+const HOST = "127.0.0.1";
 
 Deno.test("During a flood, the listener lets the event loop run before every 32nd connection, and drops none", async () => {
   let accepted = 0;
@@ -25,3 +29,36 @@ Deno.test("A closed listener accepts nothing, even if it was closed during a pau
   listener.close();
   equal(await paused, null);
 });
+
+Deno.test("connect() closes a connection that succeeds just as the attempt is canceled", async () => {
+  using listener = Deno.listen({ hostname: HOST, port: 0 });
+  const timeout = new AbortController();
+  const real = Deno.connect;
+  let late: Deno.Conn;
+  // Ends as Deno's function does, with the timeout between its last two steps.
+  Deno.connect = async (options) => {
+    late = await real(options);
+    timeout.abort();
+    options.signal.throwIfAborted();
+    return late;
+  };
+  try {
+    await rejects(connect({ host: HOST, port: listener.addr.port }, timeout.signal), { name: "AbortError" });
+  } finally {
+    Deno.connect = real;
+  }
+  throws(() => late.close(), Deno.errors.BadResource);
+});
+
+Deno.test(
+  needing([PROC], "connect() cancels an attempt that hangs, and rejects with the signal's reason"),
+  async () => {
+    using listener = await fullListener(HOST);
+    const to = { host: HOST, port: listener.port };
+    const timeout = new AbortController();
+    const attempt = connect(to, timeout.signal);
+    setTimeout(() => timeout.abort(new Error("too late")), 0);
+    await rejects(attempt, /^Error: too late$/);
+    await rejects(connect(to, timeout.signal), /^Error: too late$/);
+  },
+);
