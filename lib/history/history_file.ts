@@ -4,6 +4,8 @@
  * - One line with the node's name. Older agents did not write this line.
  * - One line per entry.
  *
+ * If the file is emptied while the agent runs, for example by logrotate's `copytruncate`, only entries follow.
+ *
  * When an incident recurs, its entry is appended again with a higher count. The new line supersedes the old line.
  */
 import { type Entry, fromArray, toArray } from "./entry.ts";
@@ -47,12 +49,19 @@ export function decodeHistoryFile(bytes: Uint8Array): HistoryFile {
   // After a power failure, the file may contain zero bytes in place of text.
   const text = new TextDecoder().decode(bytes).replaceAll("\0", "");
   if (FORMAT_LINE.startsWith(text)) return { node: undefined, entries: [], isWhole: false };
-  if (!text.startsWith(FORMAT_LINE)) throw new Error(NO_HISTORY);
-  const lines = text.slice(FORMAT_LINE.length).split("\n");
+  const hasHeader = text.startsWith(FORMAT_LINE);
+  if (!hasHeader && !wasEmptied(text)) throw new Error(NO_HISTORY);
+  const lines = text.slice(hasHeader ? FORMAT_LINE.length : 0).split("\n");
   const isWhole = lines.pop() === "";
   const values = lines.map(parse);
   const node = (values[0] as { node?: unknown } | null | undefined)?.node;
   return { node: typeof node === "string" ? node : undefined, entries: entriesOf(values), isWhole };
+}
+
+/** True if the first line that isn't blank is an entry, or if there is no such line. */
+function wasEmptied(text: string): boolean {
+  const [first] = text.trimStart().split("\n", 1);
+  return first === "" || fromArray(parse(first!)) !== undefined;
 }
 
 function entriesOf(values: readonly unknown[]): Entry[] {

@@ -83,3 +83,23 @@ testOurs(
     await Deno.remove(directory, { recursive: true });
   },
 );
+
+testOurs(
+  "e2e: a history file that is emptied while the agent runs is still saved after a restart",
+  async (ours) => {
+    const path = await Deno.makeTempFile();
+    const spec = { binary: ours, name: "web1", host: "127.0.84.21", args: [`-history=${path}`] };
+    await withAgents(async (start) => {
+      const first = await start(spec);
+      await eventually("the file is written", PATIENCE_MS, () => Deno.statSync(path).size > 0);
+      await Deno.truncate(path);
+      await commandAt(ours, first, "event", "before-restart");
+      await first.signal("SIGINT");
+      const second = await start(spec);
+      await commandAt(ours, second, "event", "after-restart");
+      await second.signal("SIGINT");
+    });
+    match(await Deno.readTextFile(path), /^serf-history 1\n[^]*before-restart[^]*after-restart/);
+    await Deno.remove(path);
+  },
+);

@@ -56,6 +56,36 @@ Deno.test("Journal: a file that is not a history is rejected and left intact, an
   deepEqual(kinds(new Journal(new SimClock(), SILENT, fileOn(disk))), ["left b"]);
 });
 
+Deno.test("Journal: a file that was emptied while the agent ran is read, and gets its header back", () => {
+  for (const blank of ["", "\n", "\r\n \n", "\0\0\0"]) {
+    for (const later of [[], ["b", "c"]]) {
+      const { clock, disk, journal, open } = setUp();
+      journal.add("failed", "a");
+      clock.runFor(1_500);
+      disk.content = new TextEncoder().encode(blank);
+      for (const name of later) journal.add("failed", name);
+      journal.close();
+      const next = open();
+      next.add("failed", "d");
+      next.close();
+      ok(textOf(disk).startsWith('serf-history 1\n{"node":"me"}\n['), textOf(disk));
+      deepEqual(kinds(open()), [...later, "d"].map((name) => `failed ${name}`));
+    }
+  }
+});
+
+Deno.test("Journal: a file that only resembles an emptied history is rejected and left intact", () => {
+  const entry = '[2,"left","b"]\n';
+  for (
+    const first of ['["a2V5"]', "[]", "{}", '[1,"a","b"]', "\n\nnotes", "serf-history 2", '{"node":"me"}']
+  ) {
+    const disk = new SimDisk();
+    disk.content = new TextEncoder().encode(`${first}\n${entry}`);
+    throws(() => setUp(disk), /no history that this version can read/);
+    equal(textOf(disk), `${first}\n${entry}`);
+  }
+});
+
 Deno.test("Journal: the file keeps the newest 10,000 entries in about 2 MB at most", () => {
   const { clock, disk, journal, open } = setUp();
   for (let i = 0; i < 60_000; i++) {
