@@ -25,6 +25,8 @@ export interface AgentSettings
   extends Omit<ConfigValues, "role" | "eventHandlers" | "reconnectTimeoutByTag" | TokenField>, Secrets {
   /** The paths of the configuration files that were read. */
   readonly configFiles: readonly string[];
+  /** The path from which the `rpc_auth` token in `access` was read, or "". */
+  readonly rpcAuthFile: string;
   /** Includes a `role` tag if the `role` option is set. */
   readonly tags: ReadonlyMap<string, string>;
   /** The uppercase level name, such as `INFO`. */

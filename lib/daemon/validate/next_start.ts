@@ -17,6 +17,7 @@ import { ConfigError, orExplain } from "../../support/config_error.ts";
 import type { AgentProcess } from "../listeners.ts";
 import { checkReload, restartKeys } from "../reload.ts";
 import { findFirstFault } from "./config_faults.ts";
+import { waitForDisks } from "./disk_wait.ts";
 import { reloadKeys } from "./reload_keys.ts";
 import { findReturnFault } from "./return_faults.ts";
 import { GROUP_DIRECTORY } from "../../access/token_files.ts";
@@ -76,15 +77,6 @@ function missingServersOf(atStart: AgentSettings, applied: AgentSettings, next: 
 function isAboutPipe(error: ConfigError): boolean {
   const cause = causeOf(error, FileError);
   return cause !== undefined && (cause.reason === NOT_REGULAR_TEXT || DESCRIPTOR.test(cause.path));
-}
-
-/** These files are read synchronously, so access them from another thread first, to wait out a stalled disk. */
-export async function waitForDisks(
-  { configFiles, tagsFile, keyringFile }: AgentSettings,
-  files: Files,
-): Promise<void> {
-  const paths = [...configFiles, tagsFile, keyringFile].filter((path) => path !== "");
-  await Promise.allSettled(paths.map((path) => files.checkLinks(path)));
 }
 
 function keysOf({ encryptKey, keyringFile }: AgentSettings, files: Files): Uint8Array[] {

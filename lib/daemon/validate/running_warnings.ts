@@ -6,8 +6,8 @@ import { type ConfigWarning, MISTAKE_LENGTH_MAX } from "../../agent/diagnosis/in
 import { ConfigError } from "../../support/config_error.ts";
 import type { AgentProcess } from "../listeners.ts";
 import { findWarnings } from "./config_faults.ts";
+import { waitForDisks } from "./disk_wait.ts";
 import type { FileFinding } from "./file_faults.ts";
-import { waitForDisks } from "./next_start.ts";
 
 /**
  * @param applied the settings from startup, or from the last reload.

@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
 import { readSettings } from "../../../../lib/agent/config/config_validate.ts";
 import { encodeRequest } from "../../../../lib/agent/diagnosis/report_exchange.ts";
 import { tryNextStart } from "../../../../lib/daemon/validate/next_start.ts";
+import { findRunningWarnings } from "../../../../lib/daemon/validate/running_warnings.ts";
 import type { KeyResult } from "../../../../lib/serf/keys/key_manager.ts";
 import { ended, Host } from "../../checks/host.ts";
 import { pass } from "../../../support/fakes/platform.ts";
@@ -123,4 +124,38 @@ Deno.test("startFault() reports a start_join host that has been down for over te
   edit(a, { token_dir: "/etc" });
   a.files.ownDirectory = () => Promise.reject(new Error("mkdir /etc: another user can write"));
   match(await ended(a, a.agent.startFault()), /another user can write/);
+});
+
+Deno.test("the doctor's trials don't touch a file on the main thread while its disk is stalled", async () => {
+  const check = { tags: { web: "443" }, http: "https://127.0.0.1/", TLS_CA_FILE: "/nfs/file" };
+  const handler = { command: "go", events: ["user:deploy"], files: true, signers: "/nfs/file" };
+  const cases: [object, string][] = [
+    [{ rpc_auth_file: "/nfs/file" }, "token"],
+    [{ encrypt_key: "", encrypt_key_file: "/nfs/file" }, KEY],
+    [{ checks: [check] }, "-----BEGIN CERTIFICATE-----"],
+    [{ snapshot_path: "/snapshot", event_handlers: [handler] }, "ci ssh-ed25519 AAAA"],
+    [{ token_dir: "/nfs/file" }, ""],
+  ];
+  for (const [options, text] of cases) {
+    for (const trial of [tryNextStart, findRunningWarnings]) {
+      const [a] = await startPair();
+      edit(a, options);
+      a.files.set("/nfs/file", text);
+      const commandLine = { configPaths: [FILE] };
+      const settings = readSettings(commandLine, a, () => {});
+      const disk = Promise.withResolvers<void>();
+      const touched: string[] = [];
+      a.files.checkLinks = (path) => path.startsWith("/nfs/") ? disk.promise : Promise.resolve();
+      for (const method of ["stat", "readText"] as const) {
+        const original = a.files[method].bind(a.files);
+        a.files[method] = (path) => (touched.push(path), original(path));
+      }
+      const result = trial({ agent: a.agent, commandLine, platform: a, settings }, settings);
+      await pass(a, 1_000);
+      deepEqual(touched.filter((path) => path.startsWith("/nfs/")), [], JSON.stringify(options));
+      disk.resolve();
+      await ended(a, result);
+      ok(touched.includes(FILE));
+    }
+  }
 });
