@@ -14,7 +14,7 @@ import type { CheckSpec, Tags } from "../checks/check_spec.ts";
 import { HostServices, loadChecks, type ServicesContext } from "../checks/host_services.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
-import { checkTagsLength, writeTagsFile } from "./tags_file.ts";
+import { checkTagsLength, differsFromTagsFile, writeTagsFile } from "./tags_file.ts";
 import { finished } from "../support/timing.ts";
 
 type TagsConfig = Pick<AgentConfig, "protocol" | "tagsFile" | "snapshotPath">;
@@ -135,6 +135,13 @@ export class AgentTags {
     if (!keepsOwn || this.services.checks !== undefined) {
       await this.#change(() => keepsOwn ? this.#own : tags, specs);
     }
+  }
+
+  /** True if the tags file has other tags than the user-defined ones, and not because the agent is writing it. */
+  isFileEdited(): boolean {
+    const { tagsFile } = this.#config;
+    if (tagsFile === "" || this.#disk.isWriting(tagsFile)) return false;
+    return attempt(() => differsFromTagsFile(tagsFile, this.#own, this.#platform.files)) ?? false;
   }
 
   /**

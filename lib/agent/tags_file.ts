@@ -33,6 +33,13 @@ export function readTagsFile(
   });
 }
 
+/** False if the file is missing, or is not a regular file. @throws the same errors as {@linkcode readTagsFile}. */
+export function differsFromTagsFile(path: string, tags: ReadonlyMap<string, string>, files: Files): boolean {
+  const stored = files.stat(path)?.isFile === true ? readTagsFile(path, files) : undefined;
+  // Compare with what writing `tags` would store, because bytes that aren't UTF-8 don't survive in JSON.
+  return stored !== undefined && encodeTagsFile(stored) !== encodeTagsFile(decodeTags(encodeTagsFile(tags)));
+}
+
 /** Replaces the tags file. @throws {Error} `Failed to write tags file: ...`. */
 export function writeTagsFile(path: string, tags: ReadonlyMap<string, string>, files: Files): Promise<void> {
   return writeJsonFile("tags", path, files, encodeTagsFile(tags));

@@ -55,7 +55,7 @@ export class Reloader {
   }
 
   async #run(): Promise<ReloadResult> {
-    const { agent, commandLine, platform, say } = this.#process;
+    const { agent, say } = this.#process;
     const notes: string[] = [];
     let faults: string[] = [];
     say("Reloading configuration...");
@@ -65,8 +65,7 @@ export class Reloader {
         say(line, level);
       });
     } catch (error) {
-      if (!(error instanceof ConfigError)) throw error;
-      faults = await configFailure(error, commandLine, platform);
+      faults = await this.#explain(error);
       agent.history.onReloadFailure(withoutCommand(faults[0]!));
       for (const line of faults) say(line, LogLevel.error);
       say("Failed to reload configs", LogLevel.error);
@@ -76,7 +75,14 @@ export class Reloader {
     return { faults, notes };
   }
 
-  /** @throws {ConfigError} before anything has changed. */
+  /** Never rejects, because a reload must not stop the agent, even if no file descriptor is free. */
+  async #explain(error: unknown): Promise<string[]> {
+    const { commandLine, platform } = this.#process;
+    if (!(error instanceof ConfigError)) return [`${errorText(error)}. Fix the cause, and reload again`];
+    return await configFailure(error, commandLine, platform).catch(() => [error.message]);
+  }
+
+  /** @throws {Error} before anything has changed. It is a `ConfigError` unless the host is at fault. */
   async #apply(note: Say): Promise<void> {
     const { agent, commandLine, config, logger, platform, settings: atStart } = this.#process;
     const settings = readSettings(commandLine, platform, note);
@@ -93,6 +99,12 @@ export class Reloader {
     agent.handlers.replace(settings.eventHandlers);
     config.access.replace(settings.access);
     await this.#applyTags(settings, note);
+    if (settings.tagsFile === atStart.tagsFile && agent.tags.isFileEdited()) {
+      note(
+        `The tags file '${settings.tagsFile}' differs from the agent's tags. Restart the agent to apply it, ` +
+          "because a reload doesn't, and 'serf tags' would overwrite it",
+      );
+    }
     void warnOfHandlers(settings.eventHandlers, agent.serf.tags, platform, logger);
     const keys = restartKeys(atStart, settings);
     if (keys.length > 0) note(`A restart is needed to change: ${keys.join(", ")}`);

@@ -111,6 +111,10 @@ export class DiskWatch {
     });
   }
 
+  isWriting(path: string): boolean {
+    return this.#beganMs.has(path);
+  }
+
   /**
    * For each file, the slow write in progress, or else the last one.
    * @param logWaitingMs how long the present write of the log has lasted.

@@ -125,6 +125,8 @@ const CANNOT_RUN = [126, 127];
  */
 function hasWindowsLineEnds(path: string): boolean {
   return attempt(() => {
+    // Opening or reading a FIFO or a terminal could block the agent forever.
+    if (!Deno.statSync(fromStartDirectory(path)).isFile) return false;
     using file = Deno.openSync(fromStartDirectory(path));
     const start = new Uint8Array(256);
     const length = file.readSync(start) ?? 0;

@@ -112,6 +112,88 @@ Deno.test("the history entry for a failed reload does not reveal a handler's com
   ]);
 });
 
+Deno.test("a reload that fails because of the host is recorded, and the agent keeps running", async () => {
+  await using host = new Host({}, { NOTIFY_SOCKET: "/notify" });
+  const { platform } = host;
+  await pass(platform, 100);
+  const { hasInterface, interfaces } = platform;
+  platform.hasInterface = platform.interfaces = () => {
+    throw new Error("Too many open files");
+  };
+  host.write({ interface: "eth0", tags: { x: "1" } });
+  platform.signal("SIGHUP");
+  await pass(platform, 100);
+  deepEqual(platform.datagrams.get("/notify")!.slice(-2).map((text) => text.split("\n")[0]), [
+    "RELOADING=1",
+    "READY=1",
+  ]);
+  const fault = "Too many open files. Fix the cause, and reload again";
+  deepEqual(await host.reload(), {
+    code: 1,
+    out: `Error reloading: the agent keeps its old configuration\n${fault}\n`,
+    err: "",
+  });
+  // Explaining an ordinary mistake needs descriptors too.
+  host.write({ interface: "eth0", unknown: 1 });
+  match((await host.reload()).out, /^Error reloading: the agent keeps its old configuration\n.*unknown/s);
+
+  Object.assign(platform, { hasInterface, interfaces });
+  const client = await host.connect("");
+  const { incidents } = await inTime(
+    platform,
+    client.history({ beginAgeMs: 60_000, endAgeMs: 0, member: "" }),
+  );
+  equal(incidents.find(({ kind }) => kind === "reload-failed")!.detail, fault);
+  ok((await inTime(platform, client.report())).reloadFailedAtMs !== undefined);
+  equal((await inTime(platform, client.members()))[0]!.tags.size, 0);
+});
+
+const TAGS_NOTE =
+  /^The tags file '\/tags' differs from the agent's tags\. Restart the agent to apply it.*\n$/;
+
+Deno.test("a reload says that an edited tags file needs a restart, and changes neither the file nor the tags", async () => {
+  await using host = new Host({ tags_file: "/tags" });
+  const { platform, platform: { files } } = host;
+  await pass(platform, 100);
+  const client = await host.connect("");
+  await inTime(platform, client.setTags(new Map([["role", "web"]]), []));
+  for (const text of ['{"role": "db"}', '{"role": "web", "zone": "a"}', "{}"]) {
+    files.set("/tags", text);
+    const { code, out, err } = await host.reload();
+    deepEqual([code, out], [0, "Configuration reloaded\n"]);
+    match(err, TAGS_NOTE);
+    equal(files.readText("/tags"), text);
+    deepEqual([...(await inTime(platform, client.members()))[0]!.tags], [["role", "web"]]);
+  }
+  host.write({ tags_file: "/other" });
+  equal((await host.reload()).err, "A restart is needed to change: tags_file\n");
+});
+
+Deno.test("a reload doesn't mention a tags file that nobody has edited", async () => {
+  await using host = new Host({ tags_file: "/tags" });
+  const { platform, platform: { files } } = host;
+  const staysSilent = async (why: string) => deepEqual((await host.reload()).err, "", why);
+  await pass(platform, 100);
+  await staysSilent("the file is missing");
+  const client = await host.connect("");
+  await inTime(platform, client.setTags(new Map([["b", "<\udcff>"], ["a", ""]]), []));
+  await staysSilent("serf tags has stored bytes that aren't UTF-8");
+
+  const synced = Promise.withResolvers<void>();
+  files.stall = synced.promise;
+  const update = client.setTags(new Map([["b", "2"]]), []);
+  await pass(platform, 100);
+  files.set("/tags", '{"b":"2","a":""}');
+  await staysSilent("serf tags is still waiting for the disk");
+  synced.resolve();
+  await inTime(platform, update);
+
+  files.set("/tags", '{"b":"2","a":""}');
+  await staysSilent("only the layout differs");
+  files.delete("/tags");
+  await staysSilent("the file was deleted");
+});
+
 Deno.test("serf reload needs the admin role", async () => {
   await using host = new Host({ write_tokens: { ci: "w" } });
   for (
