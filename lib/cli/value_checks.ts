@@ -9,8 +9,12 @@ import { hasKey, hideKeys } from "./hidden_key.ts";
 export const EMPTY_ALTERNATIVE = /^$|^\||(?<!\\)\|$|^[^([\\]*\|\|/;
 /** Matches `a=1,b=2` and `a=1 b=2`, but only if the whole text consists of such plain pairs. */
 const SEVERAL_TAGS = /^\w[\w.-]*=[^=, ]*(?:[, ]+\w[\w.-]*=[^=, ]*)+$/;
-/** Captures the word after `-encrypt`. Only a key counts, because other programs have a flag of that name too. */
-const INNER_ENCRYPT = /\s--?encrypt(?:=|\s+)(\S+)/;
+/**
+ * Captures the word after `-encrypt` if it is 16, 24 or 32 bytes in base64, with or without quotes. Only a key counts,
+ * because other programs have a flag of that name too.
+ */
+const INNER_ENCRYPT =
+  /\s--?encrypt(?:=|\s+)["']?([A-Za-z0-9+/]{22}==|[A-Za-z0-9+/]{32}|[A-Za-z0-9+/]{43}=)["']?(?!\S)/;
 
 const UNSET_VARIABLE = "Check for an unset shell variable";
 

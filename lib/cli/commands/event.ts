@@ -9,7 +9,7 @@ import { requesterOf } from "../deploy/requester.ts";
 import { checkPayload } from "../deploy/mistakes.ts";
 
 /** Matches a payload that looks like a filter of `serf query`. Not `-tag=v1.2`, which may be meant for a handler. */
-const FILTER = /^--?(tag(?=[= ][^=]+=)|node(?=[= ]))/;
+const FILTER = /^--?(tag(?=(?:=| +)[^=\s]+=)|node(?=[= ]))/;
 
 /** Broadcasts a user event. The command does not wait until other members have received the event. */
 export default defineCommand({

@@ -37,8 +37,8 @@ export function nameConflicts(facts: ReportIndex): Conclusion {
         : `Two hosts used the name ${name} ${durationText(agoMs)} ago: ${addresses.join(" and ")}.`,
       evidence: [`${by} received messages about ${name} with both addresses.`],
       advice: isPresent
-        ? "Give one of them a different name: set node_name, and restart its agent."
-        : "One of the two agents has probably exited since then. If you need both, give one a different node_name, and start it.",
+        ? "Give one of them a different name: set node_name, restart its agent, and join again."
+        : "One of the two agents has probably exited since then. If you need both, give one a different node_name, start it, and join again.",
       members: [name],
     });
   }

@@ -103,3 +103,24 @@ Deno.test("an error in a Procfile gives the line number", () => {
   }
   throws(() => commands("web: a\nweb: b"), /line 2: web is defined twice/);
 });
+
+Deno.test("an error in a Procfile names the invisible character that causes it", () => {
+  const noBreak = "a no-break space (U+00A0). Replace it with an ordinary space";
+  const color = "a color code or another escape sequence (U+001B). Remove it";
+  for (
+    const [line, found] of [
+      ["web:\u00a0run", noBreak],
+      ["web: \u00a0run", noBreak],
+      ["web\u00a0: run", noBreak],
+      ["web:\u202frun", "a special space (U+202F). Replace it with an ordinary space"],
+      ["\x1b[32mweb\x1b[0m: run", color],
+      ["web\x1b[0m: run", color],
+      ["w\u200beb: run", "an invisible character (U+200B). Remove it"],
+      ["\u{e0001}web: run", "an invisible character (U+E0001). Remove it"],
+    ]
+  ) throws(() => commands(line), { message: `Procfile, line 1: expected NAME: COMMAND, but found ${found}` });
+  for (const line of ["run it\u00a0now", "caf\u00e9: run"]) {
+    throws(() => commands(line), /COMMAND on one line$/);
+  }
+  deepEqual(commands("web: echo \x1b[1ma\u00a0b"), { web: "echo \x1b[1ma\u00a0b" });
+});

@@ -101,11 +101,16 @@ testRow(
     `agent -tag role=web_--encrypt_${SHORT_KEY}_-node=a`,
     `agent -tag=role=web_-encrypt="${KEY}"`,
     `agent -event-handler=run.sh_-encrypt=${KEY}`,
+    `agent -event-handler=run.sh_-encrypt='${btoa("a key of twenty-four b..")}'_-node=a`,
   ],
   [
     "agent -tag=cmd=app_-node=a_-config-file=/etc/app.conf",
     "agent -tag=cmd=backup_-encrypt=true",
     "agent -event-handler=gpg_--encrypt_/var/lib/postgresql/backups/latest",
+    "agent -event-handler=gpg_--encrypt_/home/deploy/Documents/db.sql",
+    "agent -event-handler=gpg_--encrypt_/home/deploy/Documents/backups",
+    "agent -event-handler=gpg_--encrypt_/home/deploy/Documents/databases.sql",
+    "agent -event-handler=gpg_--encrypt_/var/lib/postgresql/backups/last",
     `agent -tag=role=web -encrypt=${KEY}`,
   ],
 );
@@ -132,14 +137,32 @@ Deno.test("serf event warns about a payload that looks like a filter, and sends 
     deepEqual(agent.bodyOf("event")!["Payload"], new TextEncoder().encode(args.at(-1)));
     return agent.fake.stderr;
   };
-  for (const payload of ["-tag=role=web", "--tag role=web", "-node=a"]) {
+  for (
+    const payload of [
+      "-tag=role=web",
+      "--tag role=web",
+      "-tag role=web",
+      "-tag  role=web -tag a=b",
+      "-node=a",
+    ]
+  ) {
     match(
       await sent("deploy", payload),
       /^Warning: '-(tag|node)' was read as the payload.*'serf query' or 'serf rollout'\n$/,
     );
     equal(await sent("--", "deploy", payload), "");
   }
-  for (const payload of ["-1", "--force", "--tag=v1.2", "-nodes=3", "-tags=a=b"]) {
+  for (
+    const payload of [
+      "-1",
+      "--force",
+      "--tag=v1.2",
+      "--tag=app:1.2 --env=prod",
+      "--tag app --env=prod",
+      "-nodes=3",
+      "-tags=a=b",
+    ]
+  ) {
     equal(await sent("deploy", payload), "", payload);
   }
 });

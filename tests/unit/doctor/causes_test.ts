@@ -252,6 +252,7 @@ Deno.test("diagnose() reports a past name conflict as a warning with its age, wi
     "warning",
     "Two hosts used the name c 4 min ago: x:1 and y:1.",
   ]);
+  ok(over[1]!.advice.endsWith("start it, and join again."));
 });
 
 Deno.test("diagnose() finds two clusters that have merged, and who joined whom", () => {

@@ -203,8 +203,21 @@ Deno.test("diagnose() reports both addresses of a name that two hosts use", () =
   const faults = { reports: { a: { nameConflicts: [conflict] }, b: { nameConflicts: [conflict] } } };
   deepEqual(codes(faults), ["name-conflict c"]);
   equal(only(faults).text, "Two hosts use the name c: 10.0.0.3:7946 and 10.0.0.9:7946.");
+  ok(only(faults).advice.endsWith("restart its agent, and join again."));
   const hasMoved = { ...faults, members: { c: { address: "10.0.0.9:7946" } } };
   deepEqual(codes(hasMoved), [], "a restart with another address");
+});
+
+Deno.test("diagnose() doesn't take an agent's move for a name conflict, even if all other members are gone", () => {
+  const nameConflicts = [{ name: "a", addresses: ["10.0.0.1:7946", "10.0.0.9:7946"], atMs: NOW_MS - 9_000 }];
+  const reports = { a: { nameConflicts, startedAtMs: NOW_MS - 10_000 } };
+  deepEqual(codes({ reports }, "a", "a"), ["name-conflict a"], "an agent that knows nobody has met a rival");
+  for (const status of ["alive", "failed", "left"]) {
+    ok(
+      !codes({ reports, members: { b: { status } }, silent: ["b"] }, "a", "ab").includes("name-conflict a"),
+      status,
+    );
+  }
 });
 
 Deno.test("diagnose() finds a host with a wrong or missing key, even if that host is not a member or runs the doctor itself", () => {
