@@ -87,9 +87,9 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
       "An 'http://' or 'https://' URL. The check passes if a GET request returns a status from 200 to 299.",
     read(value) {
       const url = typeof value === "string" && /^https?:\/\//i.test(value) ? URL.parse(value) : null;
+      if (url !== null && url.port !== "0") return { kind: "http", target: url.href };
       const advice = typeof value === "string" && hasUnencodedPassword(value) ? PASSWORD_ADVICE : "";
-      check(url !== null && url.port !== "0", `a URL such as "http://127.0.0.1:8080/health"${advice}`);
-      return { kind: "http", target: url.href };
+      throw new ConfigError(`must be a URL such as "http://127.0.0.1:8080/health"${advice}`);
     },
   },
   tcp: {

@@ -51,28 +51,28 @@ export function checkTagNames(name: string, values: readonly string[]): string[]
 }
 
 export function checkTagFilters(name: string, values: readonly string[]): string[] {
-  const repeated = filtersByKey(values).filter((filters) => new Set(filters).size > 1);
-  return [
-    ...checkTags(name, values),
-    ...repeated.map(([text]) =>
-      `Only the last -${name} filter for '${shownKey(text!)}' counts. To match one of several values, use ` +
-      `alternatives, as in -${name} 'role=(web|db)'`
-    ),
-  ];
+  return [...checkTags(name, values), ...checkRepeated(name, filtersByKey(values))];
 }
 
 /** For filters that may match any part of a value. */
 export function checkUnanchoredFilters(name: string, values: readonly string[]): string[] {
-  const used = filtersByKey(values).map((filters) => filters.at(-1)!);
-  const empty = used.filter((text) => EMPTY_ALTERNATIVE.test(text.slice(keyOf(text).length + 1)));
-  return [
-    ...checkTagFilters(name, values),
-    ...empty.map((text) =>
-      `The -${name} filter for '${
-        shownKey(text)
-      }' matches every member, because a value is empty. ${UNSET_VARIABLE}`
-    ),
-  ];
+  const groups = filtersByKey(values);
+  return [...checkTags(name, values), ...checkRepeated(name, groups), ...checkEmpty(name, groups)];
+}
+
+function checkRepeated(name: string, groups: readonly string[][]): string[] {
+  return groups.filter((filters) => new Set(filters).size > 1).map(([text]) =>
+    `Only the last -${name} filter for '${shownKey(text!)}' counts. To match one of several values, use ` +
+    `alternatives, as in -${name} 'role=(web|db)'`
+  );
+}
+
+function checkEmpty(name: string, groups: readonly string[][]): string[] {
+  const used = groups.map((filters) => filters.at(-1)!);
+  return used.filter((text) => EMPTY_ALTERNATIVE.test(text.slice(keyOf(text).length + 1))).map((text) =>
+    `The -${name} filter for '${shownKey(text)}' matches every member, because a value is empty. ` +
+    UNSET_VARIABLE
+  );
 }
 
 /** Leaves out malformed filters, which the command refuses. */

@@ -1,5 +1,6 @@
 /** Chooses the address to bind and the address to advertise. See network.md. */
 import { Address, ipText, isV4Mapped, joinHostPort, parseIp, toV4Mapped } from "../../base/address.ts";
+import { attempt } from "../../base/attempt.ts";
 import { lacksPort, parsePort, splitHostPort } from "../../base/host_port.ts";
 import type { InterfaceAddress, Platform } from "../../platform/platform.ts";
 import type { AgentConfig, AgentSettings, HostPort } from "./agent_config.ts";
@@ -85,10 +86,10 @@ export async function resolveListenAddress(text: string, platform: Platform): Pr
  */
 export async function chooseBind(
   settings: Pick<AgentSettings, "bind" | "interfaceName">,
-  platform: Pick<Platform, "resolveHost" | "interfaces">,
+  platform: Pick<Platform, "resolveHost" | "interfaces" | "hasInterface">,
   notice: (line: string) => void,
 ): Promise<HostPort> {
-  const bind = await orExplainAsync("Invalid bind address", () => resolveHostPort(settings.bind, platform));
+  const bind = await orExplainAsync("Invalid bind address", () => resolveBind(settings.bind, platform));
   const name = settings.interfaceName;
   if (name === "") return bind;
   const interfaces = orExplain("Failed to get interface addresses", () => platform.interfaces());
@@ -107,6 +108,22 @@ export async function chooseBind(
   if (host === undefined) throw new ConfigError(`Failed to find usable address for interface '${name}'`);
   notice(`Using interface '${name}' address '${host}'`);
   return { host, port: bind.port };
+}
+
+/** Like {@linkcode resolveHostPort}, but suggests `-iface` if the lookup fails because `text` names an interface. */
+function resolveBind(
+  text: string,
+  platform: Pick<Platform, "resolveHost" | "hasInterface">,
+): Promise<HostPort> {
+  const resolveHost = (host: string) =>
+    platform.resolveHost(host).catch((cause) => {
+      // `eth0:1` can be an interface label, or an interface and a port.
+      const name = [text, host].find((each) => attempt(() => platform.hasInterface(each)));
+      if (name === undefined) throw cause;
+      const advice = `Remove it from the bind address, and use -iface=${name} ('interface' in a config file)`;
+      throw new Error(`${errorText(cause)}. ${name} is a network interface. ${advice}`, { cause });
+    });
+  return resolveHostPort(text, { resolveHost });
 }
 
 /**

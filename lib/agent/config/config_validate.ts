@@ -5,7 +5,6 @@
  */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE } from "../../access/clusters.ts";
 import type { AddressFamily } from "../../base/address.ts";
-import { attempt } from "../../base/attempt.ts";
 import type { LogLevel } from "../../base/ports.ts";
 import { type ProfileName, PROFILES } from "../../memberlist/options.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -166,9 +165,7 @@ export async function resolveConfig(
 ): Promise<AgentConfig> {
   const logLevel = requireLogLevel(settings.logLevel);
   const logFormat = requireLogFormat(settings.logFormat);
-  const bind = await chooseBind(settings, platform, notice).catch((error) => {
-    throw withInterfaceAdvice(error, settings.bind, platform);
-  });
+  const bind = await chooseBind(settings, platform, notice);
   const advertise = settings.advertise === "" ? undefined : await orExplainAsync(
     "Invalid advertise address",
     () => resolveAdvertised(settings.advertise, bind, platform),
@@ -205,16 +202,6 @@ function parseMode(text: string): number {
 /** True unless the address is blank, which happens with `-join=$PEER` when `PEER` is unset. */
 function isGiven(address: string): boolean {
   return address.trim() !== "";
-}
-
-/** Suggests `-iface` if the lookup of the bind address failed because it names a network interface. */
-function withInterfaceAdvice(error: Error, bind: string, platform: Platform): Error {
-  if (!error.message.startsWith("Invalid bind address: lookup ")) return error;
-  // `eth0:1` can be an interface label, or an interface and a port.
-  const name = [bind, hostNameIn(bind)!].find((each) => attempt(() => platform.hasInterface(each)));
-  if (name === undefined) return error;
-  const advice = `Remove it from the bind address, and use -iface=${name} ('interface' in a config file)`;
-  return new ConfigError(`${error.message}. ${name} is a network interface. ${advice}`, { cause: error });
 }
 
 function checkInterfaces(

@@ -97,6 +97,7 @@ function movesOf({ agent, config, settings, platform }: AgentProcess): AddressMo
     choose: async (interfaces) => {
       const host = {
         interfaces: () => interfaces,
+        hasInterface: (name: string) => platform.hasInterface(name),
         resolveHost: (name: string) => platform.resolveHost(name),
       };
       return (await chooseBind(settings, host, () => {})).host;

@@ -1,7 +1,6 @@
 /** Checks a single config file for invalid JSON, unknown keys and values of the wrong type. */
 import { errorText } from "../../base/error_text.ts";
 import { GoJsonError } from "../../base/go_json.ts";
-import { adviceOnSyntax } from "../../base/json_advice.ts";
 import { describeSyntaxFault } from "../../base/json_fault.ts";
 import { nearestWord } from "../../base/spelling.ts";
 import { adviceOnType } from "./advice.ts";
@@ -76,11 +75,11 @@ export function readSettingsOf(file: string, json: string, findings: FileFinding
     });
   } catch (error) {
     if (error instanceof GoJsonError) {
-      const fault = describeSyntaxFault(json, error);
-      const advice = fault.text === error.message
-        ? adviceOnSyntax(json, error, '{"OPTION": "VALUE"}')
-        : undefined;
-      findings.push({ file, ...fault, advice });
+      findings.push({
+        file,
+        text: error.message,
+        ...describeSyntaxFault(json, error, '{"OPTION": "VALUE"}'),
+      });
     } else findings.push({ file, text: errorText(error), advice: "Enclose the options in { and }" });
     return [];
   }

@@ -6,6 +6,7 @@ import { type Answer, FakeAgent, type Request } from "./fake_agent.ts";
 import { FakeFiles } from "../../lab/platform/fake_files.ts";
 import { fakeReport } from "../../support/fakes/reports.ts";
 import { FakePlatform } from "./fake_platform.ts";
+import { runInTime } from "./run_in_time.ts";
 
 interface Outcome {
   code: number;
@@ -18,26 +19,6 @@ async function run(agent: FakeAgent | FakePlatform, ...args: string[]): Promise<
   fake.stdout = fake.stderr = "";
   const code = await runCli(args, fake.platform);
   return { code, out: fake.stdout, err: fake.stderr };
-}
-
-/** Like {@linkcode run}, while time passes. @param beforePoll called before each step of 50 ms. */
-async function runInTime(
-  fake: FakePlatform,
-  args: readonly string[],
-  beforePoll: (ms: number) => void = () => {},
-): Promise<Outcome & { ms: number }> {
-  let outcome: Outcome | undefined;
-  void run(fake, ...args).then((result) => outcome = result);
-  const startMs = fake.clock.nowMs();
-  for (;;) {
-    // Loads the command, and runs the callbacks of settled promises.
-    await new Promise((resolve) => setTimeout(resolve, 0));
-    const ms = fake.clock.nowMs() - startMs;
-    if (outcome !== undefined) return { ...outcome, ms };
-    if (fake.clock.armedCount === 0) continue;
-    beforePoll(ms);
-    fake.clock.runFor(50);
-  }
 }
 
 /** An agent that replies to `command` with `answer`. `stats` is empty, and other commands succeed without a body. */

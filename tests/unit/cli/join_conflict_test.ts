@@ -3,6 +3,7 @@ import { runCli } from "../../../lib/cli/all_commands.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { fakeReport, NOW_MS } from "../../support/fakes/reports.ts";
 import { type Answer, FakeAgent } from "./fake_agent.ts";
+import { runInTime } from "./run_in_time.ts";
 
 interface Setup {
   readonly members?: number;
@@ -18,8 +19,8 @@ interface Setup {
 async function join(
   { members = 1, runtime = "deno 2.9.6", conflictMs, conflictName = "a", env, answers }: Setup,
 ) {
-  let ms = 0;
   const agent = new FakeAgent(({ command }) => {
+    const ms = fake.clock.nowMs() - startMs;
     const addresses = ["10.0.0.1:7946", "10.0.0.2:7946"];
     const nameConflicts = conflictMs! <= ms
       ? [{ name: conflictName, addresses, atMs: NOW_MS + conflictMs! }]
@@ -34,18 +35,11 @@ async function join(
     }[command];
   });
   const { fake } = agent;
+  const startMs = fake.clock.nowMs();
   Object.assign(fake.environment, env);
-  let code: number | undefined;
-  void runCli(["join", "seed"], fake.platform).then((result) => code = result);
-  for (;;) {
-    await new Promise((resolve) => setTimeout(resolve, 0));
-    if (code !== undefined) break;
-    if (fake.clock.armedCount === 0) continue;
-    ms += 10;
-    fake.clock.runFor(10);
-  }
-  deepEqual([code, fake.stdout], [0, "Successfully joined cluster by contacting 1 nodes.\n"]);
-  return { err: fake.stderr, ms, commands: agent.commands };
+  const { code, out, err, ms } = await runInTime(fake, ["join", "seed"]);
+  deepEqual([code, out], [0, "Successfully joined cluster by contacting 1 nodes.\n"]);
+  return { err, ms, commands: agent.commands };
 }
 
 Deno.test("join warns as soon as the agent reports that the other host has its name", async () => {
