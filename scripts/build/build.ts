@@ -9,7 +9,7 @@
  * download ends the build with exit code 3.
  *
  * If an optional step fails, such as creating the code cache, the build prints a warning. With `--strict`, which
- * releases use, the build fails instead.
+ * releases use, the build fails instead. A runtime that accepts no code cache at all doesn't count as a failure.
  *
  * With `--static`, a Linux executable contains its C library. Only this kind of build needs a C compiler.
  *
@@ -45,10 +45,13 @@ import { ARM64_LINUX, executableFor, EXIT_UNREACHABLE } from "./targets.ts";
 /** The directory for temporary files. Each build has its own directory in it, so that two builds can run at once. */
 const WORK = `${ROOT}/build`;
 
+const NO_CACHE_NOTE =
+  "this runtime accepts no code cache, so the build has none, and the agent will start more slowly";
+
 /** The parts of a build that optional steps can change. */
 interface Recipe {
   readonly compile: Compile;
-  readonly codeCache?: Uint8Array;
+  readonly codeCache?: Uint8Array | undefined;
 }
 
 /**
@@ -142,7 +145,11 @@ function optionalSteps(directory: string, target: string, kind: BuildKind): Opti
     steps.push({
       failure: "could not create the code cache",
       effect: "the agent will start slightly slower",
-      improve: async (recipe) => ({ ...recipe, codeCache: await makeCache(directory, recipe.compile) }),
+      async improve(recipe): Promise<Recipe> {
+        const codeCache = await makeCache(directory, recipe.compile);
+        if (codeCache === undefined) console.error(`build: ${NO_CACHE_NOTE}`);
+        return { ...recipe, codeCache };
+      },
     });
   }
   return steps;

@@ -1,6 +1,6 @@
 /**
- * Makes the code cache of the script `engine.js`, so that V8 does not compile it at each start. With a code cache, an
- * agent is ready after 126 ms instead of 166 ms.
+ * Makes the code cache of the script `engine.js`, so that V8 does not compile it at each start. "Deno versions" in
+ * CONTRIBUTING.md says how much time that saves.
  *
  * A helper program runs the script, because V8 only caches functions that were called. The helper program is compiled
  * like the executable, so that the executable accepts the cache.
@@ -23,13 +23,18 @@ const RUNS_MAX = 30;
 
 const SCRIPT = "engine.js";
 const CACHE = "engine.cache";
+/** The argument that asks the maker whether its runtime accepts any code cache, and the answer if it doesn't. */
+const PROBE = "probe";
+const NO_CACHES = "no caches";
 
 /** Timeouts up to this length still fire while the clock is frozen. This covers the delay between log writes. */
 const PAUSE_MS_MAX = 10;
 
 /**
- * The source of the program that makes the code cache, in its working directory. With arguments, the program runs the
- * script and writes the cache. Without arguments, it checks the cache: the exit code is 1 if V8 rejects it.
+ * The source of the program that makes the code cache, in its working directory. With an agent's arguments, the
+ * program runs the script and writes the cache. Without arguments, it checks the cache: the exit code is 1 if V8 rejects
+ * it. With {@linkcode PROBE}, it tries the cache of a trivial script, under another name so that V8 can't reuse the
+ * compiled code.
  *
  * The cache contains the functions that ran, so every run must call the same ones. The clocks are therefore frozen, and
  * the random numbers that set the first timers are constant. All directories appear empty, because the agent's search
@@ -45,7 +50,10 @@ Date.now = () => 1e12;
 crypto.getRandomValues = (array) => array.fill(0x77777777);
 Deno.readDir = async function* () {};
 globalThis.setTimeout = (callback, ms) => ms <= ${PAUSE_MS_MAX} ? setRealTimeout(callback, ms) : undefined;
-if (Deno.args.length > 0) {
+if (Deno.args[0] === "${PROBE}") {
+  const cachedData = new Script("1", { filename: "a.js" }).createCachedData();
+  if (new Script("1", { filename: "b.js", cachedData }).cachedDataRejected) console.log("${NO_CACHES}");
+} else if (Deno.args.length > 0) {
   const script = new Script(source, { filename });
   addEventListener("unload", () => Deno.writeFileSync(path, script.createCachedData()));
   script.runInThisContext();
@@ -65,9 +73,10 @@ export async function packEngine(directory: string, cache: Uint8Array = new Uint
 /**
  * @param directory the bundle's directory.
  * @param compile creates executables for this machine.
+ * @returns undefined if the executable's runtime rejects every code cache, as Deno 2.9.10 does.
  * @throws {BuildError} if the cache cannot be created, or if V8 rejects it.
  */
-export async function makeCache(directory: string, compile: Compile): Promise<Uint8Array> {
+export async function makeCache(directory: string, compile: Compile): Promise<Uint8Array | undefined> {
   const entry = `${directory}/cache_maker.js`;
   const maker = `${directory}/${executableFor(Deno.build.target)}`;
   await Deno.writeTextFile(entry, MAKER_TEXT);
@@ -77,7 +86,15 @@ export async function makeCache(directory: string, compile: Compile): Promise<Ui
     { entry, included: [`${directory}/${SCRIPT}`], v8Flags: ["--no-concurrent-sparkplug"] },
     maker,
   );
+  // Ask the maker, because a fallback executable contains another Deno than the one that runs the build.
+  const probe = await run(directory, maker, [PROBE], {}, true);
+  const cache = probe.text.trim() === NO_CACHES ? undefined : await warmUp(directory, maker);
+  await Deno.remove(maker);
+  return cache;
+}
 
+/** Runs an agent in the maker. @returns the resulting cache, once V8 has accepted it. */
+async function warmUp(directory: string, maker: string): Promise<Uint8Array> {
   // Nothing is listening on the `join` address, so the agent fails to join and exits. This is deliberate: an agent that
   // kept running would call functions in a different order each time, producing a different cache.
   const join = `127.0.0.1:${freePort()}`;
@@ -91,7 +108,6 @@ export async function makeCache(directory: string, compile: Compile): Promise<Ui
 
   const taken = await run(directory, maker, [], {}, true);
   if (!taken.ok) throw new BuildError(`V8 rejected the cache: ${taken.text.trim()}`);
-  await Deno.remove(maker);
   return await Deno.readFile(`${directory}/${CACHE}`);
 }
 
