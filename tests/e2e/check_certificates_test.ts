@@ -1,10 +1,12 @@
-/** Which certificates an HTTPS check trusts, and that none of them stops the agent. CI runs this on both runtimes. */
+/** Which certificates an HTTPS check trusts, and that none of them stops the agent. CI runs this on each runtime. */
 import type { ServiceCheck } from "../../lib/report/service_checks.ts";
 import { runtimeVersion } from "../../scripts/check/runtime_version.ts";
 import { commandAt, eventually, PATIENCE_MS, withAgents } from "../lab/agents.ts";
 import { isScript, testOurs } from "../lab/binaries.ts";
-import { equal, match, ok } from "../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { type Certificate, Certificates } from "../support/certificates.ts";
+import { RunningChild } from "../support/running_child.ts";
+import { asVersion1 } from "../support/v1_certificates.ts";
 
 interface Case {
   readonly server: Certificate;
@@ -24,32 +26,53 @@ function withoutLine({ pem }: Certificate): string {
   return pem.split("\n").toSpliced(3, 1).join("\n");
 }
 
+/** Starts an HTTPS server. @returns its port. */
+type Serve = (served: Case, servers: AsyncDisposableStack) => number | Promise<number>;
+
+const serveWithDeno: Serve = ({ server, chain = "" }, servers) => {
+  const options = {
+    hostname: "127.0.0.1",
+    port: 0,
+    onListen() {},
+    cert: server.pem + chain,
+    key: server.key,
+  };
+  return servers.use(Deno.serve(options, () => new Response("fine"))).addr.port;
+};
+
+/** For X.509 v1 certificates, which Deno's server refuses. Sends no chain. */
+const serveWithOpenssl: Serve = async ({ server: { path, keyPath } }, servers) => {
+  const args = ["openssl", "s_server", "-www", "-accept", "127.0.0.1:0", "-cert", path, "-key", keyPath];
+  const child = new RunningChild("/usr/bin/env", args, "/");
+  servers.defer(() => child.kill());
+  return Number(
+    await eventually("it listens", PATIENCE_MS, () => /^ACCEPT .*:(\d+)\n/m.exec(child.stdout)?.[1]),
+  );
+};
+
 /** Reloads an agent into one check for each case. @returns the reasons for the failures, or "" for a check that passed. */
 async function reasonsOf<Name extends string>(
   ours: string,
   { directory }: Certificates,
   cases: Record<Name, Case>,
+  serve = serveWithDeno,
 ): Promise<Record<Name, string>> {
   await using servers = new AsyncDisposableStack();
-  const checks = Object.entries<Case>(cases).map(([name, { server, chain = "", trusted, skipsVerify }]) => {
-    const options = {
-      hostname: "127.0.0.1",
-      port: 0,
-      onListen() {},
-      cert: server.pem + chain,
-      key: server.key,
-    };
-    const { addr } = servers.use(Deno.serve(options, () => new Response("fine")));
-    Deno.writeTextFileSync(`${directory}/${name}.trusted`, trusted);
-    return {
-      tags: { [name]: "" },
-      http: `https://localhost:${addr.port}/`,
-      tls_ca_file: `${directory}/${name}.trusted`,
-      tls_skip_verify: skipsVerify ?? false,
-      interval: "1h",
-      timeout: "1m",
-    };
-  });
+  const checks = await Promise.all(
+    Object.entries<Case>(cases).map(async ([name, each]) => {
+      const { trusted, skipsVerify } = each;
+      const port = await serve(each, servers);
+      Deno.writeTextFileSync(`${directory}/${name}.trusted`, trusted);
+      return {
+        tags: { [name]: "" },
+        http: `https://localhost:${port}/`,
+        tls_ca_file: `${directory}/${name}.trusted`,
+        tls_skip_verify: skipsVerify ?? false,
+        interval: "1h",
+        timeout: "1m",
+      };
+    }),
+  );
   const [path, reasons] = [`${directory}/agent.json`, {} as Record<Name, string>];
   await Deno.writeTextFile(path, "{}");
   await withAgents(async (start) => {
@@ -163,3 +186,38 @@ for (const place of ["nowhere", "in tls_ca_file", "in the server's chain"]) {
     },
   );
 }
+
+/** The version of Deno in an agent, such as `[2, 9, 10]`. Unlike `runtimeVersion`, this also works for a script. */
+async function denoOf(ours: string): Promise<number[]> {
+  let info = "";
+  await withAgents(async (start) => {
+    info = await commandAt(ours, await start({ binary: ours, name: "a", host: "127.0.39.9" }), "info");
+  });
+  return /version = deno (\d+)\.(\d+)\.(\d+)/.exec(info)!.slice(1).map(Number);
+}
+
+testOurs("e2e: from Deno 2.9.8 on, an HTTPS check verifies an X.509 v1 certificate", async (ours) => {
+  using made = new Certificates();
+  const root = await made.authority("root");
+  const issuedBy = async (issuer: Certificate, isExpired = false) => ({
+    server: asVersion1(await made.server({ issuer, isExpired }), issuer),
+    trusted: root.pem,
+  });
+  const cases = {
+    ordinary: await issuedBy(root),
+    forged: await issuedBy(await made.authority("root")),
+    expired: await issuedBy(root, true),
+  };
+  const reasons = await reasonsOf(ours, made, cases, serveWithOpenssl);
+  const [major, minor, patch] = await denoOf(ours);
+  if (major === 2 && minor === 4) {
+    for (const reason of Object.values(reasons)) match(reason, /^TLS: .*UnsupportedCertVersion/);
+  } else if (major === 2 && minor === 9 && patch < 8) {
+    // This is the weakness that check-rules.md describes.
+    deepEqual(reasons, { ordinary: "", forged: "", expired: "" });
+  } else {
+    equal(reasons.ordinary, "");
+    match(reasons.forged, /^TLS: .*certificate/);
+    match(reasons.expired, /^TLS: .*expired/);
+  }
+});

@@ -59,7 +59,6 @@ testZones("log timestamps use the time zone from a zone file, or from a rule in 
 testZones("the name of a time zone works without tzdata", async (sandbox) => {
   await checkLogTime(sandbox, "cp zone /etc/localtime; export TZ=Asia/Tokyo", "JST-9");
   await checkLogTime(sandbox, "export TZ=:Etc/GMT+3", "AAA3");
-  await checkLogTime(sandbox, "ln -s /usr/share/zoneinfo/Asia/Tokyo /etc/localtime", "JST-9");
 });
 
 testZones("serf history reads and prints times in the zone of /etc/localtime", async (sandbox) => {

@@ -48,7 +48,7 @@ export class Certificates {
 
   /** @param names the alternative names, in OpenSSL's syntax. */
   server(options: Options, names = "DNS:localhost"): Promise<Certificate> {
-    return this.#issue("server", `basicConstraints=CA:FALSE\nsubjectAltName=${names}`, options);
+    return this.#issue("localhost", `basicConstraints=CA:FALSE\nsubjectAltName=${names}`, options);
   }
 
   async #issue(

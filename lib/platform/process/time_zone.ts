@@ -4,8 +4,11 @@
  *
  * Neither source is enough on its own:
  * - The C library cannot resolve zone names unless tzdata is installed.
- * - The runtime has built-in zone data, but needs a zone name from `TZ` or the `/etc/localtime` symlink. A mounted or
- *   copied `/etc/localtime` provides no name. The runtime also fails on most POSIX rules.
+ * - The runtime has built-in zone data, but needs a zone name, such as the one in `TZ`. A mounted or copied
+ *   `/etc/localtime` provides no name. The runtime also fails on most POSIX rules.
+ *
+ * If `/etc/localtime` links to a file that doesn't exist, Deno 2.9.10 uses UTC, as `date` does. Earlier versions use the
+ * zone name in the link.
  */
 import { attempt } from "../../base/attempt.ts";
 import { keepLibraryOpen, utcOffsetSeconds } from "./c_library.ts";
