@@ -141,7 +141,7 @@ complete -c serf -n '__fish_seen_subcommand_from join' -o rpc-auth -x -d 'The to
 complete -c serf -n __fish_use_subcommand -a keygen -d 'Generates a new encryption key'
 complete -c serf -n __fish_use_subcommand -a keys -d 'Manipulate the internal encryption keyring used by Serf'
 complete -c serf -n '__fish_seen_subcommand_from keys' -o install -x -d 'Add a key to all keyrings. Agents don\'t encrypt with it until you pass it to -use.'
-complete -c serf -n '__fish_seen_subcommand_from keys' -o use -x -d 'Make a key the primary key. If any running member is missing the key, nothing changes. This check doesn\'t work for a member that has about 20 keys or more.'
+complete -c serf -n '__fish_seen_subcommand_from keys' -o use -x -d 'Make a key the primary key. If any running member is missing the key, nothing changes. This check can fail for a member that has about 18 keys or more, so keep at most 10.'
 complete -c serf -n '__fish_seen_subcommand_from keys' -o remove -x -d 'Remove a key from all keyrings. The primary key cannot be removed.'
 complete -c serf -n '__fish_seen_subcommand_from keys' -o list -d 'List all keys, each with the number of members that have it.'
 complete -c serf -n '__fish_seen_subcommand_from keys' -o cluster -x -a '(__serf_clusters)' -d 'Which cluster to use, if this host belongs to several. \'default\' selects the cluster run by the plain \'serf\' systemd service. Overrides SERF_CLUSTER and SERF_RPC_ADDR.'

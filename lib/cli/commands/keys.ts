@@ -64,7 +64,7 @@ export default defineCommand({
     keyFlag(
       "use",
       "Make a key the primary key. If any running member is missing the key, nothing changes. This check " +
-        "doesn't work for a member that has about 20 keys or more.",
+        "can fail for a member that has about 18 keys or more, so keep at most 10.",
     ),
     keyFlag("remove", "Remove a key from all keyrings. The primary key cannot be removed."),
     flag("list", "bool", "", "List all keys, each with the number of members that have it."),
