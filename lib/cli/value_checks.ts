@@ -14,7 +14,7 @@ const SEVERAL_TAGS = /^\w[\w.-]*=[^=, ]*(?:[, ]+\w[\w.-]*=[^=, ]*)+$/;
  * because other programs have a flag of that name too.
  */
 const INNER_ENCRYPT =
-  /\s--?encrypt(?:=|\s+)["']?([A-Za-z0-9+/]{22}==|[A-Za-z0-9+/]{32}|[A-Za-z0-9+/]{43}=)["']?(?!\S)/;
+  /\s--?encrypt(?:=|\s+)[\\"']*([A-Za-z0-9+/]{22}==|[A-Za-z0-9+/]{32}|[A-Za-z0-9+/]{43}=)(?![\w+/=.-])/;
 
 const UNSET_VARIABLE = "Check for an unset shell variable";
 

@@ -1,7 +1,10 @@
 /** Prints to the application's standard error, which may be a closed pipe or a file on a full disk. */
 import process from "node:process";
-import { setImmediate, setTimeout } from "node:timers";
+import timers from "node:timers";
 import { attempt } from "../base/attempt.ts";
+
+/** Saved now, because an application's tests may replace them with fake timers that never fire. */
+const { setImmediate, setTimeout } = timers;
 
 /** How often to check whether a slow reader has received all output. */
 const POLL_MS = 100;
@@ -15,15 +18,19 @@ function ignore(): void {}
  * An existing listener is not enough, because a `Worker` or a `pipe` adds one that rethrows unless there is another.
  */
 export function ignoringWriteErrors(print: () => void): void {
-  if (!("Deno" in globalThis) && !process.stderr.listeners("error").includes(ignore)) {
-    process.stderr.on("error", ignore);
-    setImmediate(stopIgnoring);
-  }
+  // A test may have replaced the stream with an object that has only `write`.
+  if (!("Deno" in globalThis)) attempt(() => startIgnoring(process.stderr));
   attempt(print);
 }
 
+function startIgnoring(stream: typeof process.stderr): void {
+  if (stream.listeners("error").includes(ignore)) return;
+  stream.on("error", ignore);
+  setImmediate(() => stopIgnoring(stream));
+}
+
 /** Removes the listener once no write can fail anymore, so that it doesn't hide the application's own errors. */
-function stopIgnoring(): void {
-  if (process.stderr.writableLength > 0) setTimeout(stopIgnoring, POLL_MS).unref();
-  else process.stderr.off("error", ignore);
+function stopIgnoring(stream: typeof process.stderr): void {
+  if (stream.writableLength > 0) setTimeout(() => stopIgnoring(stream), POLL_MS).unref();
+  else stream.off("error", ignore);
 }

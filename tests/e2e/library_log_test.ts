@@ -31,6 +31,13 @@ Deno.test("e2e: the library's log does not stop a program whose standard error f
     }
   }
 
+  for (const setup of ["fake timers", "stub"]) {
+    await t.step(`the program's own tests use: ${setup}`, async () => {
+      const child = await program.start("node", { setup });
+      equal(await child.ended(), 0, child.stderr);
+    });
+  }
+
   await t.step("a reader exits while lines are waiting for it", () =>
     inFolder(async (folder) => {
       const reader = after(`exec 2> >(until [ -e ${folder}/quit ]; do /bin/sleep 0.05; done)`);

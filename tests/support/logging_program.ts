@@ -22,6 +22,15 @@ const member = await Member.start({
 console.log("started");
 // This is more than a pipe holds, so the library's lines wait behind it.
 if (setup === "backlog") process.stderr.write("x".repeat(1_000_000));
+if (setup === "fake timers") {
+  (await import("node:test")).mock.timers.enable({ apis: ["setImmediate"] });
+  // Named imports then see the fake too, as the CommonJS build always does.
+  (await import("node:module")).syncBuiltinESMExports();
+}
+if (setup === "stub") {
+  const value = { write() {}, writableLength: 0, listenerCount: () => 0 };
+  Object.defineProperty(process, "stderr", { value });
+}
 
 let calls = 0;
 member.answer("load", () => {

@@ -4,12 +4,11 @@ import type { Files } from "../../platform/platform.ts";
 
 /**
  * The configuration's files are read synchronously, so access them from another thread first, to wait out a stalled disk.
- * Takes one file at a time, because the agent's writes and name lookups need the other threads.
+ * All files are accessed at once, because `serf keys -remove` waits only briefly for the result.
  */
 export async function waitForDisks(settings: AgentSettings, files: Files): Promise<void> {
-  for (const path of new Set(pathsIn(settings))) {
-    if (path !== "") await files.checkLinks(path).catch(() => {});
-  }
+  const paths = [...new Set(pathsIn(settings))].filter((path) => path !== "");
+  await Promise.allSettled(paths.map((path) => files.checkLinks(path)));
 }
 
 function pathsIn(settings: AgentSettings): string[] {

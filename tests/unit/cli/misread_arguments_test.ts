@@ -101,6 +101,8 @@ testRow(
     `agent -tag role=web_--encrypt_${SHORT_KEY}_-node=a`,
     `agent -tag=role=web_-encrypt="${KEY}"`,
     `agent -event-handler=run.sh_-encrypt=${KEY}`,
+    `agent -event-handler=run.sh_-encrypt=${KEY};_true`,
+    `agent -event-handler=run.sh_-encrypt=\\"${KEY}\\"`,
     `agent -event-handler=run.sh_-encrypt='${btoa("a key of twenty-four b..")}'_-node=a`,
   ],
   [

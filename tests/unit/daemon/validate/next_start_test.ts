@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
 import { readSettings } from "../../../../lib/agent/config/config_validate.ts";
 import { encodeRequest } from "../../../../lib/agent/diagnosis/report_exchange.ts";
 import { tryNextStart } from "../../../../lib/daemon/validate/next_start.ts";
+import { waitForDisks } from "../../../../lib/daemon/validate/disk_wait.ts";
 import { findRunningWarnings } from "../../../../lib/daemon/validate/running_warnings.ts";
 import type { KeyResult } from "../../../../lib/serf/keys/key_manager.ts";
 import { ended, Host } from "../../checks/host.ts";
@@ -158,4 +159,14 @@ Deno.test("the doctor's trials don't touch a file on the main thread while its d
       ok(touched.includes(FILE));
     }
   }
+});
+
+Deno.test("the wait for a slow disk accesses all files at once, so that their delays don't add up", () => {
+  const a = new Host();
+  const configPaths = ["/nfs/a.json", "/nfs/b.json", "/nfs/c.json"];
+  for (const path of configPaths) a.files.set(path, "{}");
+  const begun: string[] = [];
+  a.files.checkLinks = (path) => new Promise(() => begun.push(path));
+  void waitForDisks(readSettings({ configPaths }, a, () => {}), a.files);
+  deepEqual(begun, configPaths);
 });
