@@ -18,7 +18,7 @@ function ignore(): void {}
  * An existing listener is not enough, because a `Worker` or a `pipe` adds one that rethrows unless there is another.
  */
 export function ignoringWriteErrors(print: () => void): void {
-  // A test may have replaced the stream with an object that has only `write`.
+  // A test may have replaced the stream with an object that lacks most methods.
   if (!("Deno" in globalThis)) attempt(() => startIgnoring(process.stderr));
   attempt(print);
 }
@@ -32,5 +32,5 @@ function startIgnoring(stream: typeof process.stderr): void {
 /** Removes the listener once no write can fail anymore, so that it doesn't hide the application's own errors. */
 function stopIgnoring(stream: typeof process.stderr): void {
   if (stream.writableLength > 0) setTimeout(() => stopIgnoring(stream), POLL_MS).unref();
-  else stream.off("error", ignore);
+  else attempt(() => stream.removeListener("error", ignore));
 }

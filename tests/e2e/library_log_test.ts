@@ -31,7 +31,7 @@ Deno.test("e2e: the library's log does not stop a program whose standard error f
     }
   }
 
-  for (const setup of ["fake timers", "stub"]) {
+  for (const setup of ["fake timers", "stub", "stub without a way to remove listeners"]) {
     await t.step(`the program's own tests use: ${setup}`, async () => {
       const child = await program.start("node", { setup });
       equal(await child.ended(), 0, child.stderr);

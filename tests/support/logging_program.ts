@@ -27,8 +27,9 @@ if (setup === "fake timers") {
   // Named imports then see the fake too, as the CommonJS build always does.
   (await import("node:module")).syncBuiltinESMExports();
 }
-if (setup === "stub") {
-  const value = { write() {}, writableLength: 0, listenerCount: () => 0 };
+if (setup === "stub" || setup === "stub without a way to remove listeners") {
+  const listening = setup === "stub" ? {} : { listeners: () => [], on() {} };
+  const value = { write() {}, writableLength: 0, listenerCount: () => 0, ...listening };
   Object.defineProperty(process, "stderr", { value });
 }
 
