@@ -3,8 +3,8 @@ import process from "node:process";
 import timers from "node:timers";
 import { attempt } from "../base/attempt.ts";
 
-/** Saved now, because an application's tests may replace them with fake timers that never fire. */
-const { setImmediate, setTimeout } = timers;
+/** Saved now, because an application's tests may replace it with a fake timer that never fires. */
+const { setTimeout } = timers;
 
 /** How often to check whether a slow reader has received all output. */
 const POLL_MS = 100;
@@ -26,11 +26,14 @@ export function ignoringWriteErrors(print: () => void): void {
 function startIgnoring(stream: typeof process.stderr): void {
   if (stream.listeners("error").includes(ignore)) return;
   stream.on("error", ignore);
-  setImmediate(() => stopIgnoring(stream));
+  // Not `setImmediate`: once a fake immediate was passed to the real `clearImmediate`, a new one hangs Node.js 20 and 22.
+  setTimeout(() => stopIgnoring(stream), 0);
 }
 
 /** Removes the listener once no write can fail anymore, so that it doesn't hide the application's own errors. */
 function stopIgnoring(stream: typeof process.stderr): void {
-  if (stream.writableLength > 0) setTimeout(() => stopIgnoring(stream), POLL_MS).unref();
-  else attempt(() => stream.removeListener("error", ignore));
+  attempt(() => {
+    if (stream.writableLength > 0) setTimeout(() => stopIgnoring(stream), POLL_MS).unref();
+    else stream.removeListener("error", ignore);
+  });
 }

@@ -31,12 +31,17 @@ Deno.test("e2e: the library's log does not stop a program whose standard error f
     }
   }
 
-  for (const setup of ["fake timers", "stub", "stub without a way to remove listeners"]) {
+  for (const setup of ["fake timers", "strict mock", "stub", "stub without a way to remove listeners"]) {
     await t.step(`the program's own tests use: ${setup}`, async () => {
       const child = await program.start("node", { setup });
       equal(await child.ended(), 0, child.stderr);
     });
   }
+
+  await t.step("the program exits by itself after its tests restore the real timers", async () => {
+    const child = await program.start("node", { usesConsole: true, setup: "restored timers" });
+    equal(await child.ended(), 0, child.stderr);
+  });
 
   await t.step("a reader exits while lines are waiting for it", () =>
     inFolder(async (folder) => {

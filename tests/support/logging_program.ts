@@ -2,6 +2,7 @@
  * A user's program whose member logs errors: `logging_program.js OPTIONS`, with the options as JSON. It fails if the library
  * leaves an `error` listener on standard error.
  */
+import { fail } from "node:assert";
 import process from "node:process";
 import { PassThrough } from "node:stream";
 import { Member } from "../../mod.ts";
@@ -23,7 +24,10 @@ console.log("started");
 // This is more than a pipe holds, so the library's lines wait behind it.
 if (setup === "backlog") process.stderr.write("x".repeat(1_000_000));
 if (setup === "fake timers") {
-  (await import("node:test")).mock.timers.enable({ apis: ["setImmediate"] });
+  const real = { setTimeout, clearTimeout };
+  (await import("node:test")).mock.timers.enable({ apis: ["setImmediate", "setTimeout"] });
+  // This program's own waits need the real ones.
+  Object.assign(globalThis, real);
   // Named imports then see the fake too, as the CommonJS build always does.
   (await import("node:module")).syncBuiltinESMExports();
 }
@@ -31,6 +35,16 @@ if (setup === "stub" || setup === "stub without a way to remove listeners") {
   const listening = setup === "stub" ? {} : { listeners: () => [], on() {} };
   const value = { write() {}, writableLength: 0, listenerCount: () => 0, ...listening };
   Object.defineProperty(process, "stderr", { value });
+}
+if (setup === "strict mock") {
+  const value = Object.create({ write() {}, listeners: () => [], on() {} }, {
+    writableLength: { get: () => fail("unexpected access") },
+  });
+  const real = Object.getOwnPropertyDescriptor(process, "stderr")!;
+  Object.defineProperty(process, "stderr", { value });
+  member.answer("mocked", () => fail("failure"));
+  await member.query("mocked").next();
+  Object.defineProperty(process, "stderr", real);
 }
 
 let calls = 0;
@@ -51,7 +65,15 @@ await eventually(
   () => process.stderr.listenerCount("error") <= listeners,
   10,
 );
+if (setup === "restored timers") {
+  const { timers } = (await import("node:test")).mock;
+  timers.enable({ apis: ["setImmediate", "setTimeout"] });
+  // This leaves a fake immediate pending, which closing the member passes to the real `clearImmediate`.
+  void member.setTags({ role: "web" }).catch(() => {});
+  await (await import("node:fs/promises")).stat(".");
+  timers.reset();
+}
 member.close();
 await member.closed;
 console.log("closed");
-process.exit(0);
+if (setup !== "restored timers") process.exit(0);
