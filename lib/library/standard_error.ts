@@ -27,7 +27,7 @@ function startIgnoring(stream: typeof process.stderr): void {
   if (stream.listeners("error").includes(ignore)) return;
   stream.on("error", ignore);
   // Not `setImmediate`: once a fake immediate was passed to the real `clearImmediate`, a new one hangs Node.js 20 and 22.
-  setTimeout(() => stopIgnoring(stream), 0);
+  setTimeout(() => stopIgnoring(stream), 0).unref();
 }
 
 /** Removes the listener once no write can fail anymore, so that it doesn't hide the application's own errors. */

@@ -43,6 +43,11 @@ Deno.test("e2e: the library's log does not stop a program whose standard error f
     equal(await child.ended(), 0, child.stderr);
   });
 
+  await t.step("a closed member leaves no active timer", async () => {
+    const child = await program.start("node", { usesConsole: true, setup: "leak check" });
+    equal(await child.ended(), 0, child.stderr);
+  });
+
   await t.step("a reader exits while lines are waiting for it", () =>
     inFolder(async (folder) => {
       const reader = after(`exec 2> >(until [ -e ${folder}/quit ]; do /bin/sleep 0.05; done)`);

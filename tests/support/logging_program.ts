@@ -75,5 +75,6 @@ if (setup === "restored timers") {
 }
 member.close();
 await member.closed;
+if (setup === "leak check" && process.getActiveResourcesInfo().includes("Timeout")) fail("a timer is active");
 console.log("closed");
 if (setup !== "restored timers") process.exit(0);
