@@ -1,6 +1,6 @@
 /** The version of this build. */
 
-export const RELEASE = "1.11.5";
+export const RELEASE = "1.11.6";
 
 /** `scripts/build/executable/parts.ts` replaces this placeholder by the commit. */
 const COMMIT_STAMP = "@@SERF_COMMIT@@";

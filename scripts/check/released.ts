@@ -24,6 +24,7 @@ export const RELEASES = {
   "1.11.2": "6014bca4",
   "1.11.3": "d05856ca",
   "1.11.4": "8af743b3",
+  "1.11.5": "8b59ba75",
 } as const;
 
 /** The commit of the latest release. */
