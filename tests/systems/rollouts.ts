@@ -90,7 +90,6 @@ async function leaderReboots({ lb, web1, web2 }: Site): Promise<void> {
   await web1.untilRebooting();
   match(await lb.run("serf doctor"), /web1 is restarting for the rollout of 'reboot'/);
   await lb.run(inBackground("serf rollout -watch reboot"));
-  // Fails if lb gets two lease renewals out of order, which is a known limit. See "Restarts" in deploy-rules.md.
   await lb.untilSucceeds("grep 'Waiting for the leader web1, which restarts' /root/job");
   await web1.bootAgain();
   match(await web1.run("cat /root/job"), /To see the result, run `serf rollout -watch reboot`/);

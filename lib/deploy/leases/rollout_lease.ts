@@ -56,7 +56,7 @@ export class RolloutLease {
   readonly #timer = new Timer(() => this.#renewNext());
   /**
    * The members that may have granted the lease. Each maps to a promise for its in-flight requests, which must finish
-   * before the lease is released.
+   * before the lease is extended or released.
    */
   readonly #asked = new Map<string, Promise<unknown>>();
   /** The members that have queued another rollout that is ready to start a host. */
@@ -224,8 +224,14 @@ export class RolloutLease {
 
   /** Makes the lease outlast a restart of this agent. */
   extend(awayMs: number): Promise<void> {
+    const { calls, clock } = this.#cluster;
     this.#lease = { ...this.#lease, awayMs };
-    return waitAtMost(this.#cluster.clock, this.#renewAtEach(this.#allMembers()), RENEW_MS);
+    const renewed = calls.askEach(this.#allMembers(), async (member) => {
+      // Each request has its own connection, so an earlier renewal could arrive last and undo the extension.
+      await this.#asked.get(member);
+      return this.#isAcquired ? await this.renewAt(member) : undefined;
+    });
+    return waitAtMost(clock, renewed, RENEW_MS);
   }
 
   /**
