@@ -11,10 +11,13 @@ const CLEAR = "\r\x1b[K";
  */
 export class StatusLine {
   readonly #ui: Ui;
+  readonly #afterClear: string;
   #isShown = false;
 
-  constructor(ui: Ui) {
+  /** @param afterClear written each time the line has been cleared. */
+  constructor(ui: Ui, afterClear = "") {
     this.#ui = ui;
+    this.#afterClear = afterClear;
   }
 
   /**
@@ -29,7 +32,7 @@ export class StatusLine {
   }
 
   hide(): void {
-    if (this.#isShown) this.#ui.out(CLEAR);
+    if (this.#isShown) this.#ui.out(CLEAR + this.#afterClear);
     this.#isShown = false;
   }
 }

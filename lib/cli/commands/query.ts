@@ -10,8 +10,8 @@ import { nameAndPayload, PAYLOAD_FLAG } from "../name_and_payload.ts";
 import { printable } from "../output.ts";
 import { type AskedQuery, JsonAnswers, TextAnswers } from "../query_answers.ts";
 import { AskedMembers } from "../query_progress.ts";
+import { QueryProgressLine } from "../query_progress_line.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
-import { StatusLine } from "../status_line.ts";
 import { parseTags } from "../tag_flags.ts";
 import { checkUnanchoredFilters } from "../value_checks.ts";
 
@@ -135,20 +135,20 @@ async function show(
   client: RpcClient,
   question: AskedQuery,
   enough: number,
-  { flags, platform: { ui } }: CommandContext,
+  { flags, platform }: CommandContext,
 ): Promise<number> {
+  const { ui } = platform;
   const format = flags.text("format") ?? "text";
   if (format !== "text" && format !== "json") throw new CommandFailure(`Invalid format: ${format}`);
   const answers = format === "text" ? new TextAnswers(question, ui) : new JsonAnswers(ui);
   const members = new AskedMembers(question.filterNodes);
-  const status = new StatusLine(ui);
+  const progress = new QueryProgressLine(platform, () => members.progress);
   const { promise: done, resolve } = Promise.withResolvers<void>();
-  let hasBegun = false;
   let isOver = false;
   let lost: QueryRecord["lost"];
   const onRecord = (record: QueryRecord) => {
     if (isOver) return;
-    status.hide();
+    progress.hide();
     // Near the end of a query, HashiCorp's agents can send records without a sender. Such records are ignored.
     if (record.from !== "" || record.type === "asked") {
       members.onRecord(record);
@@ -158,17 +158,16 @@ async function show(
     // `isOpen` is false after the reader has closed the pipe, as in `serf query | head -1`.
     isOver = record.type === "done" || members.responses >= enough || !ui.isOpen;
     if (isOver) resolve();
-    else if (hasBegun) status.show(members.progress);
+    else progress.show();
   };
   const timeoutNs = flags.durationNs("timeout") ?? 0n;
   await orFail("Error sending query", client.query(question, timeoutNs, onRecord));
   answers.onBegun();
-  hasBegun = true;
-  if (!isOver) status.show(members.progress);
+  if (format === "text") progress.start();
   // If the agent closes the connection, the command succeeds with the responses that have arrived.
   await Promise.race([done, client.closed]);
   isOver = true;
-  status.hide();
+  progress.stop();
   answers.onEnd();
   for (const [from, why] of lost ?? []) ui.err(silenceText(from, why));
   if (flags.bool("all") !== true || members.fault === "") return 0;

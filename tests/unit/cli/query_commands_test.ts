@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type Answer, FakeAgent } from "./fake_agent.ts";
 import type { FakePlatform } from "./fake_platform.ts";
-import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
+import { eventually, nextTurn, PATIENCE_MS } from "../../lab/waiting.ts";
 
 interface Outcome {
   code: number;
@@ -246,10 +246,32 @@ Deno.test("serf query: on a terminal, the last line says which members it waits 
   const head = "Query 'load' dispatched\nResponse from 'web': x\n";
   const shown = [0, 1, 2, 3].map((i) => `database\\x1b${i}`).join(", ");
   const status = `1 of 10, waiting for ${shown}, 5 more`;
-  await until(() => agent.fake.stdout.length >= head.length + status.length);
+  await until(() => agent.fake.stdout.startsWith(head));
+  agent.fake.clock.runFor(999);
+  equal(agent.fake.stdout, head);
+  agent.fake.clock.runFor(1);
   equal(agent.fake.stdout, head + status);
   agent.hangUp();
-  equal((await outcome).out, `${head}${status}\r\x1b[KTotal Responses: 1\n`);
+  equal((await outcome).out, `${head}${status}\r\x1b[K\x1b[A\nTotal Responses: 1\n`);
+});
+
+Deno.test("serf query: on a terminal, a quick query and a slow one in JSON show no progress", async () => {
+  for (const [format, lastsMs] of [["text", 999], ["json", 5_000]]) {
+    const outputs = [];
+    for (const isTerminal of [false, true]) {
+      const agent = answering("query", { records: [asked("a", "b"), ack("a"), response("a", "x")] });
+      agent.fake.isTerminal = isTerminal;
+      const outcome = run(agent, "query", `-format=${format}`, "load");
+      await until(() => agent.commands.includes("query"));
+      await nextTurn();
+      agent.fake.clock.runFor(lastsMs);
+      agent.hangUp();
+      await outcome;
+      agent.fake.clock.runFor(5_000);
+      outputs.push(agent.fake.stdout);
+    }
+    equal(outputs[1], outputs[0]);
+  }
 });
 
 Deno.test("serf query: the progress line is not longer than a line of the terminal", async () => {
@@ -260,11 +282,12 @@ Deno.test("serf query: the progress line is not longer than a line of the termin
   agent.fake.isTerminal = true;
   agent.fake.columns = 60;
   const outcome = run(agent, "query", "-no-ack", "load");
-  await until(() => agent.fake.stdout.includes("waiting"));
+  await until(() => agent.fake.stdout.includes("Response"));
+  agent.fake.clock.runFor(1_000);
   agent.hangUp();
   const status = "2 of 100, waiting for n1, n3, n4, n5, n6, n7, n8, n9, n10...";
   equal(status.length, 60);
-  equal((await outcome).out.split("\n")[2], `${status}\r\x1b[KTotal Responses: 1`);
+  equal((await outcome).out.split("\n")[2], `${status}\r\x1b[K\x1b[A`);
 });
 
 Deno.test("serf query rejects invalid filters and relay factors before it connects, and an invalid format afterwards", async () => {
