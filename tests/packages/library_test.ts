@@ -21,7 +21,8 @@ Deno.test({
       const tools = await loaders.installTools(folder);
       await t.step("publint and attw find no problems", () => loaders.testLinters(folder, tools, archive));
       await t.step("Jest loads it", () => loaders.testJest(folder, tools));
-      await t.step("esbuild bundles it", () => loaders.testBundles(folder));
+      await t.step("esbuild bundles it", () => loaders.testEsbuild(folder));
+      await t.step("Rollup bundles it", () => loaders.testRollup(folder, tools));
       await t.step("a stack trace shows the line numbers of the source files", () =>
         loaders.testSourceMap(folder));
       await loaders.testLoading(t, folder, "node");

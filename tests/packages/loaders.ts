@@ -1,12 +1,19 @@
-/** The installed package in the tools that load it: `require`, Jest, a bundler, and the linters for packages. */
+/** The installed package in the tools that load it: `require`, Jest, bundlers, and the linters for packages. */
 import { build, stop } from "esbuild";
 import { runCommand } from "../lab/agents.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 import { equal, match, ok } from "../support/assert.ts";
-import { ENV } from "../support/installation.ts";
+import { ENV, inFolder } from "../support/installation.ts";
 import { run } from "./project.ts";
 
-const TOOLS = { "jest": "30.5.2", "publint": "0.3.25", "@arethetypeswrong/cli": "0.18.5" };
+const TOOLS = {
+  "jest": "30.5.2",
+  "publint": "0.3.25",
+  "@arethetypeswrong/cli": "0.18.5",
+  "rollup": "4.71.1", // Rollup 5 needs Node.js 22.
+  "@rollup/plugin-commonjs": "29.1.2",
+  "@rollup/plugin-node-resolve": "16.1.0",
+};
 
 /** The body of an asynchronous function with `Client`, `Member`, `TestNetwork` and `assert`. It needs each part that is loaded late. */
 const USE = `
@@ -40,6 +47,13 @@ const { Client, Member } = require("serf-agent"), { TestNetwork } = require("ser
 const IMPORTS = `import assert from "node:assert/strict";
 import { Client, Member } from "serf-agent";
 import { TestNetwork } from "serf-agent/testing";
+`;
+
+const BUNDLED = `${IMPORTS}(async () => {${USE}console.log("done")})();`;
+
+const ROLLUP_CONFIG = `import commonjs from "@rollup/plugin-commonjs";
+import { nodeResolve } from "@rollup/plugin-node-resolve";
+export default { plugins: [nodeResolve(), commonjs()] };
 `;
 
 const JEST = `${REQUIRES}
@@ -101,22 +115,37 @@ export async function testSameClasses(folder: string, ...runtime: [string, ...st
   await run(folder, ...runtime, "same.mjs");
 }
 
-/** A bundle of esbuild runs without the package, in both formats. */
-export async function testBundles(folder: string): Promise<void> {
-  const elsewhere = await Deno.makeTempDir();
-  try {
+/** A bundle runs without the package, in both formats. @param bundle writes the bundle of {@linkcode BUNDLED}. */
+function testBundles(bundle: (format: "esm" | "cjs", outfile: string) => Promise<unknown>): Promise<void> {
+  return inFolder(async (elsewhere) => {
     for (const [format, outfile] of [["esm", `${elsewhere}/a.mjs`], ["cjs", `${elsewhere}/a.cjs`]] as const) {
-      const stdin = {
-        contents: `${IMPORTS}(async () => {${USE}console.log("done")})();`,
-        resolveDir: folder,
-      };
-      await build({ stdin, bundle: true, platform: "node", format, outfile });
+      await bundle(format, outfile);
       equal(await run(elsewhere, "node", outfile), "done\n");
     }
-  } finally {
-    await stop();
-    await Deno.remove(elsewhere, { recursive: true });
-  }
+  });
+}
+
+export function testEsbuild(folder: string): Promise<void> {
+  const stdin = { contents: BUNDLED, resolveDir: folder };
+  return testBundles((format, outfile) => build({ stdin, bundle: true, platform: "node", format, outfile }))
+    .finally(stop);
+}
+
+export async function testRollup(folder: string, tools: string): Promise<void> {
+  const config = `${folder}/tools/rollup.config.mjs`;
+  await Deno.writeTextFile(config, ROLLUP_CONFIG);
+  await Deno.writeTextFile(`${folder}/bundled.mjs`, BUNDLED);
+  await testBundles((format, outfile) =>
+    run(
+      folder,
+      "node",
+      `${tools}/rollup`,
+      "bundled.mjs",
+      `--config=${config}`,
+      `--format=${format}`,
+      `--file=${outfile}`,
+    )
+  );
 }
 
 /** A stack trace names the source file and the line that has thrown. Deno ignores the source maps of CommonJS. */

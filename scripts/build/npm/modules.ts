@@ -89,13 +89,15 @@ async function joinParts(
 ): Promise<{ code: string; map: string }> {
   const functions = names.map((name) => `"${name}": () => require("./${name}")`);
   const { outputFiles: [map, code] } = await build({
-    lineLimit: SHORT_LINES.lineLimit,
     stdin: { contents: `"use strict"; module.exports = { ${functions} };`, resolveDir: directory },
     absWorkingDir: directory,
     outfile: CODE,
     bundle: true,
     platform: "node",
-    minify: true,
+    // Keep the whitespace, so that lines are short without `lineLimit`. That option splits strings across lines, and
+    // Rollup's CommonJS plugin corrupts them when it indents the module.
+    minifyIdentifiers: true,
+    minifySyntax: true,
     plugins: [BUILT_IN_MODULES],
     sourcemap: "linked",
     write: false,
