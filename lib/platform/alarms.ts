@@ -15,13 +15,27 @@ export type Alarm = (callback: () => void, delayMs: number) => () => void;
  * would wait a millisecond.
  */
 export const timeoutAlarm: Alarm = (callback, delayMs) => {
-  if (delayMs === 0) {
-    const immediate = setImmediate(callback);
-    return () => clearImmediate(immediate);
-  }
+  if (delayMs === 0) return immediateAlarm(callback);
   const timeout = setTimeout(callback, delayMs);
   return () => clearTimeout(timeout);
 };
+
+/**
+ * An application's tests may install or remove fake timers before the alarm is canceled. Neither `clearImmediate` is
+ * safe then. Given a fake immediate, the real one stops all immediates on Node.js 20 and 22. Called after `reset()`,
+ * the fake one of `node:test` breaks the next test's fake timers.
+ */
+function immediateAlarm(callback: () => void): () => void {
+  const matchingClear = clearImmediate;
+  let isCanceled = false;
+  const immediate = setImmediate(() => {
+    if (!isCanceled) callback();
+  });
+  return () => {
+    isCanceled = true;
+    if (clearImmediate === matchingClear) clearImmediate(immediate);
+  };
+}
 
 /**
  * For commands, and only on Deno. In Deno 2.9, the first `setTimeout` compiles 22 modules of Node.js, and this alarm

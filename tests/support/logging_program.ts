@@ -68,10 +68,10 @@ await eventually(
 if (setup === "restored timers") {
   const { timers } = (await import("node:test")).mock;
   timers.enable({ apis: ["setImmediate", "setTimeout"] });
-  // This leaves a fake immediate pending, which closing the member passes to the real `clearImmediate`.
-  void member.setTags({ role: "web" }).catch(() => {});
-  await (await import("node:fs/promises")).stat(".");
+  const fake = setImmediate(() => {});
   timers.reset();
+  // On Node.js 20 and 22, any later immediate now hangs the process, so the log must not set one.
+  clearImmediate(fake);
 }
 member.close();
 await member.closed;
