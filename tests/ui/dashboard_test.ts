@@ -1,6 +1,6 @@
 /** Tests the dashboard of the compiled program in Chromium, with real agents. */
 import { rejects } from "../support/assert.ts";
-import { commandAt, withAgents } from "../lab/agents.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, withAgents } from "../lab/agents.ts";
 import { testDashboard, withDashboard } from "./live_page.ts";
 
 const NETWORK = "127.0.73";
@@ -44,6 +44,16 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
           .waitFor(),
       ]);
 
+      // The history drops a failure that no majority has recorded.
+      for (const { rpc } of [first, others[0]!, others[1]!]) {
+        await eventually(
+          `${rpc} lists host-3 as failed`,
+          PATIENCE_MS,
+          async () =>
+            (await membersOf(ours, rpc)).some(({ name, status }) => name === "host-3" && status === "failed"),
+          250,
+        );
+      }
       await start({ ...spec(3), args: [join] });
       await row("host-3", "Alive");
       await page.getByRole("gridcell", { name: "host-3", exact: true }).click();

@@ -3,13 +3,18 @@ import { sleep } from "../../../lib/support/timing.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import { hostPlatform } from "../../../lib/library/host_platform.ts";
 import { Member } from "../../../lib/library/member.ts";
+import { output } from "../../../scripts/build/executable/run.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 
 Deno.test("Member: a program can start a member again as soon as the old one is closed", async () => {
-  const first = await Member.start({ name: "a", bind: "127.0.0.1:0" });
-  first.close();
-  const again = await Member.start({ name: "a", bind: `127.0.0.1:${first.port}` });
-  equal(again.port, first.port);
-  again.close();
+  // This needs its own process. Here, a child that another test has just forked could still hold the listener.
+  const program = `import { Member } from "./lib/library/member.ts";
+    const first = await Member.start({ name: "a", bind: "127.0.0.1:0" });
+    first.close();
+    const again = await Member.start({ name: "a", bind: "127.0.0.1:" + first.port });
+    console.log(again.port === first.port);
+    again.close();`;
+  equal(await output(ROOT, Deno.execPath(), ["eval", "--quiet", program]), "true\n");
 });
 
 Deno.test("Member: without Deno's permission for the network, the error names the flag", {

@@ -50,6 +50,18 @@ Deno.test("connect() closes a connection that succeeds just as the attempt is ca
   throws(() => late.close(), Deno.errors.BadResource);
 });
 
+Deno.test("connect() makes no attempt if it is already canceled", async () => {
+  const real = Deno.connect;
+  let attempts = 0;
+  Deno.connect = () => Promise.reject(new Error(`attempt ${++attempts}`));
+  try {
+    await rejects(connect({ host: HOST, port: 1 }, AbortSignal.abort(new Error("too late"))), /too late/);
+  } finally {
+    Deno.connect = real;
+  }
+  equal(attempts, 0);
+});
+
 Deno.test(
   needing([PROC], "connect() cancels an attempt that hangs, and rejects with the signal's reason"),
   async () => {
