@@ -21,19 +21,22 @@ export const timeoutAlarm: Alarm = (callback, delayMs) => {
 };
 
 /**
- * An application's tests may install or remove fake timers before the alarm is canceled. Neither `clearImmediate` is
- * safe then. Given a fake immediate, the real one stops all immediates on Node.js 20 and 22. Called after `reset()`,
- * the fake one of `node:test` breaks the next test's fake timers.
+ * An application's tests may install or remove fake timers before the alarm is canceled, and then only a flag is safe.
+ * Given a fake immediate, the real `clearImmediate` stops all immediates on Node.js 20 and 22. Saving the fake one is no
+ * better: called after `reset()`, the fake of `node:test` breaks the next test's fake timers.
  */
 function immediateAlarm(callback: () => void): () => void {
-  const matchingClear = clearImmediate;
+  // Jest's jsdom environment removes both functions, and a test may have put back only `setImmediate`.
+  const { setImmediate: set, clearImmediate: clear } = globalThis;
   let isCanceled = false;
   const immediate = setImmediate(() => {
     if (!isCanceled) callback();
   });
   return () => {
     isCanceled = true;
-    if (clearImmediate === matchingClear) clearImmediate(immediate);
+    // Fake timers replace both functions, whereas a spy replaces only one.
+    const isSwapped = globalThis.setImmediate !== set && globalThis.clearImmediate !== clear;
+    if (!isSwapped) globalThis.clearImmediate?.(immediate);
   };
 }
 

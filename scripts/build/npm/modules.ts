@@ -94,8 +94,8 @@ async function joinParts(
     outfile: CODE,
     bundle: true,
     platform: "node",
-    // Keep the whitespace, so that lines are short without `lineLimit`. That option splits strings across lines, and
-    // Rollup's CommonJS plugin corrupts them when it indents the module.
+    // Keep the whitespace, so that lines of code are short without `lineLimit`. That option splits strings across lines,
+    // and Rollup's CommonJS plugin corrupts them when it indents the module.
     minifyIdentifiers: true,
     minifySyntax: true,
     plugins: [BUILT_IN_MODULES],

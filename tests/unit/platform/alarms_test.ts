@@ -30,3 +30,24 @@ Deno.test("timeoutAlarm() cancels an immediate without clearing it if the timers
   before.pending[0]();
   equal(calls, 0);
 });
+
+for (const name of ["setImmediate", "clearImmediate"]) {
+  Deno.test(`timeoutAlarm() still clears an immediate if a test has put a spy on ${name}`, () => {
+    using timers = fakeImmediates();
+    const cancel = timeoutAlarm(() => {}, 0);
+    const original = globalThis[name];
+    globalThis[name] = (value) => original(value);
+    cancel();
+    deepEqual(timers.cleared, [1]);
+  });
+}
+
+Deno.test("timeoutAlarm() works if a test environment has only setImmediate", () => {
+  using timers = fakeImmediates();
+  delete globalThis.clearImmediate;
+  const calls = [];
+  timeoutAlarm(() => calls.push("kept"), 0);
+  timeoutAlarm(() => calls.push("canceled"), 0)();
+  for (const callback of timers.pending) callback();
+  deepEqual(calls, ["kept"]);
+});
