@@ -56,9 +56,11 @@ export class RolloutLease {
   readonly #timer = new Timer(() => this.#renewNext());
   /**
    * The members that may have granted the lease. Each maps to a promise for its in-flight requests, which must finish
-   * before the lease is extended or released.
+   * before the lease is released.
    */
   readonly #asked = new Map<string, Promise<unknown>>();
+  /** The requests for the lease that are still in flight, each with its recipient. */
+  readonly #inFlight = new Map<Promise<unknown>, string>();
   /** The members that have queued another rollout that is ready to start a host. */
   readonly #contended = new Set<string>();
   #channel: LeaseChannel;
@@ -224,14 +226,14 @@ export class RolloutLease {
 
   /** Makes the lease outlast a restart of this agent. */
   extend(awayMs: number): Promise<void> {
-    const { calls, clock } = this.#cluster;
     this.#lease = { ...this.#lease, awayMs };
-    const renewed = calls.askEach(this.#allMembers(), async (member) => {
-      // Each request has its own connection, so an earlier renewal could arrive last and undo the extension.
-      await this.#asked.get(member);
-      return this.#isAcquired ? await this.renewAt(member) : undefined;
-    });
-    return waitAtMost(clock, renewed, RENEW_MS);
+    // Each request has its own connection, so an earlier renewal can arrive last and undo the extension. Repeat the
+    // extension after it. Don't hold back the first one, because the renewal may never be answered.
+    const repeated = [...this.#inFlight].map(([answer, member]) =>
+      answer.then(() => this.#renewAtEach([member]))
+    );
+    const extended = Promise.all([this.#renewAtEach(this.#allMembers()), ...repeated]);
+    return waitAtMost(this.#cluster.clock, extended, RENEW_MS);
   }
 
   /**
@@ -264,7 +266,9 @@ export class RolloutLease {
     const answer = this.#channel.ask(member, { ...this.#lease, claims }, this.#stamp);
     this.#untold?.delete(member);
     this.#asked.set(member, Promise.all([this.#asked.get(member), answer]).then(() => {}));
+    this.#inFlight.set(answer, member);
     const facts = await answer;
+    this.#inFlight.delete(answer);
     // A target of version 1.4.0 does not know whether the other rollout could start a host.
     if (this.#isAcquired && (facts?.isWantedToStart ?? facts?.isWanted)) this.#contended.add(member);
     else this.#contended.delete(member);

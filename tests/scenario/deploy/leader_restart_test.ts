@@ -2,6 +2,9 @@
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { HANDLER, startLed } from "./fleet.ts";
 
+/** Each request or write takes one or two of the simulation's 50 ms steps. */
+const MARGIN_MS = 500;
+
 /** The leader h1 deploys last, and its reboot outlasts a lease that was not extended. */
 async function startFleet() {
   const eventHandlers = [{ ...HANDLER, restarts: "host" }];
@@ -62,19 +65,33 @@ for (
     const { fleet, leader } = await startFleet();
     const drainMs = 2_000;
     let announcedMs;
-    let extendedMs;
+    let repeatedMs;
+    let extensions = 0;
     interceptRenewals(leader, ({ to, isExtended, send }) => {
       announcedMs ??= leader.clock.nowMs();
-      if (to === "h2" && isExtended) extendedMs ??= leader.clock.nowMs();
-      if (to === "h2") send();
+      if (to === "h2" && isExtended && ++extensions === 2) repeatedMs = leader.clock.nowMs();
+      if (to === "h2") leader.after(100, send);
       else if (delayMs < Infinity) leader.after(delayMs, send);
     });
     (await fleet.plan(leader, "v1")).start();
     await fleet.reach(() => leader.runs.length > 0);
-    // Each request or write takes one or two of the simulation's 50 ms steps.
-    const marginMs = 500;
     const waitedMs = leader.runs[0].atMs - drainMs - announcedMs;
-    ok(waitedMs <= waitMsMax + marginMs, `the leader waited for ${waitedMs} ms`);
-    ok(extendedMs - announcedMs <= marginMs, "the other member's extension waited too");
+    ok(waitedMs <= waitMsMax + MARGIN_MS, `the leader waited for ${waitedMs} ms`);
+    ok(repeatedMs - announcedMs <= MARGIN_MS, "the other member's repeated extension waited too");
   });
 }
+
+Deno.test("A member that never answers an earlier renewal still gets the extension at once", async () => {
+  const { fleet, leader } = await startFleet();
+  let lostMs;
+  let extendedMs;
+  interceptRenewals(leader, ({ to, isExtended, send }) => {
+    if (to === "h0" && !isExtended) return lostMs ??= leader.clock.nowMs();
+    if (to === "h0") extendedMs ??= leader.clock.nowMs();
+    send();
+  });
+  (await fleet.plan(leader, "v1")).start();
+  await fleet.reach(() => leader.runs.length > 0);
+  // An extension that is sent at the end of the wait may not arrive before the leader exits.
+  ok(extendedMs - lostMs <= MARGIN_MS, `it was sent after ${extendedMs - lostMs} ms`);
+});
