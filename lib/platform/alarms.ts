@@ -26,17 +26,27 @@ export const timeoutAlarm: Alarm = (callback, delayMs) => {
  * better: called after `reset()`, the fake of `node:test` breaks the next test's fake timers.
  */
 function immediateAlarm(callback: () => void): () => void {
-  // Jest's jsdom environment removes both functions, and a test may have put back only `setImmediate`.
-  const { setImmediate: set, clearImmediate: clear } = globalThis;
+  const before = immediateFunctions();
   let isCanceled = false;
   const immediate = setImmediate(() => {
     if (!isCanceled) callback();
   });
   return () => {
     isCanceled = true;
+    const { set, clear } = immediateFunctions();
     // Fake timers replace both functions, whereas a spy replaces only one.
-    const isSwapped = globalThis.setImmediate !== set && globalThis.clearImmediate !== clear;
-    if (!isSwapped) globalThis.clearImmediate?.(immediate);
+    if (set === before.set || clear === before.clear) clear?.(immediate);
+  };
+}
+
+/**
+ * Either function may be missing in Jest's jsdom environment. They can't be read from `globalThis`, because Deno 2.4
+ * gives each CommonJS module its own.
+ */
+function immediateFunctions(): { set: unknown; clear: typeof clearImmediate | undefined } {
+  return {
+    set: typeof setImmediate === "function" ? setImmediate : undefined,
+    clear: typeof clearImmediate === "function" ? clearImmediate : undefined,
   };
 }
 

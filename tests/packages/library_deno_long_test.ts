@@ -2,7 +2,7 @@
 import { THEIRS } from "../lab/binaries.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 import { PACKAGES, type Project, testPrograms } from "./library_programs.ts";
-import { testLoading } from "./loaders.ts";
+import { testFakeImmediates, testLoading } from "./loaders.ts";
 import { inProject, LIBRARY_PROGRAMS as PROGRAMS, oldDeno, run } from "./project.ts";
 import { testNewTypeScript, testOldTypeScript, writeTypedPrograms } from "./typed_programs.ts";
 
@@ -24,6 +24,7 @@ Deno.test({
       ];
       for (const project of projects) {
         await run(folder, project.runtime[0], "run", "partition.js");
+        await testFakeImmediates(folder, ...project.runtime);
         await testPrograms(project);
       }
     }),

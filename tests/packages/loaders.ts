@@ -173,6 +173,19 @@ async function testHangHint(
   match(stderr, /TestNetwork: leave\(\) of the member a waits, but virtual time stands still/);
 }
 
+/** Deno 2.4 gives a CommonJS module the real timers, even if the global ones are fake. The library must not mix them. */
+export async function testFakeImmediates(folder: string, ...runtime: [string, ...string[]]): Promise<void> {
+  const program = `${IMPORTS}const member = await Member.start({ name: "a", bind: "127.0.0.1:0" });
+    await new Promise((resolve) => setImmediate(resolve));
+    globalThis.setImmediate = () => "fake";
+    globalThis.clearImmediate = (id) => assert.equal(id, "fake");
+    member.setTags({ role: "web" }).catch(() => {});
+    for (let turn = 0; turn < 20; turn++) await null;
+    member.close();`;
+  await Deno.writeTextFile(`${folder}/immediates.mjs`, program);
+  await run(folder, ...runtime, "immediates.mjs");
+}
+
 export async function testLoading(
   t: Deno.TestContext,
   folder: string,
