@@ -8,6 +8,8 @@ async function whileWeb3IsDown(fleet: Fleet, commands: string): Promise<void> {
   await fleet.stop("web3");
   await fleet.prints("web1", "serf members -status=failed", /web3/);
   await fleet.sh("web1", commands);
+  // A key request that is still being gossiped would reach web3 after its restart.
+  for (const name of ["web1", "web2"]) await fleet.prints(name, "serf info", /query_queue = 0/);
   await fleet.start("web3");
 }
 
