@@ -14,7 +14,7 @@ add_accounts() {
   if lacks_home; then set_home; fi
 }
 
-# Earlier versions made the user without a home. A home that the administrator set up is kept.
+# An existing user may have no home. A home that the administrator set up is kept.
 lacks_home() {
   present_home=$(getent passwd _serf | cut -d : -f 6)
   [ "$present_home" = /nonexistent ] || [ ! -d "$present_home" ]

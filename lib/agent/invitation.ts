@@ -3,7 +3,7 @@
  * string that the user copies to the new host.
  */
 import type { Address } from "../base/address.ts";
-import { encodeBase64 } from "../base/go_base64.ts";
+import { encodeBase64 } from "../base/base64.ts";
 import { lacksPort } from "../base/host_port.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { MemberStatus } from "../serf/members/member.ts";

@@ -1,11 +1,12 @@
 /**
  * Reads and writes the keyring file, a JSON array of base64 keys with the primary key first. See interfaces.md 2.10.
  */
+import { encodeBase64 } from "../base/base64.ts";
 import { errorText } from "../base/error_text.ts";
 import { FileError } from "../base/errors.ts";
 import { isKeyLength, KEY_SIZE_TEXT } from "../memberlist/network/keyring.ts";
 import type { Files } from "../platform/platform.ts";
-import { decodeGoBase64, encodeBase64 } from "../base/go_base64.ts";
+import { decodeGoBase64 } from "../base/go_base64.ts";
 import { decodeWholeText, failUnmarshal } from "../base/go_json.ts";
 import { adviceOnForm } from "../base/json_advice.ts";
 import { readJsonFile, writeJsonFile } from "./json_file.ts";

@@ -80,7 +80,7 @@ export function processArguments(
     if (main === undefined) return [];
     const port = String(objectIn(main["tags"])[serviceOf(app, name)]);
     if (!/^\d+$/.test(port)) return name;
-    // Before version 1.9.0, a process on loopback had no address check. Before 1.7.0, no process had one.
+    // An installed config file may have no address check for the process.
     const isLocal = address === undefined ? isLocalIn(restart, name) : hasFlag(address, LOCAL_FLAG);
     const path = typeof main["http"] === "string" ? main["http"].replace(/^\w+:\/\/[^/]*\/?/, "/") : "";
     return `${name}=${isLocal ? "127.0.0.1:" : ""}${port}${path}`;

@@ -2,9 +2,9 @@
  * Implements the two steps that deploy an application: `prepare` and `switch`. systemd runs them one at a time, as the
  * application's user.
  */
-import { Buffer } from "node:buffer";
 import { dirname } from "node:path";
 import { attempt } from "../base/attempt.ts";
+import { decodeBase64 } from "../base/base64.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { mentionsFullDisk } from "../base/error_kinds.ts";
 import { errorText } from "../base/error_text.ts";
@@ -117,7 +117,7 @@ async function receiveArchive(path: string, bytes: number, context: StepContext)
 /** Builds the version in its final directory, because build artifacts such as a virtualenv cannot be moved. */
 async function build(path: string, { digest, hasEnv, env }: Deployment, work: Work): Promise<Version> {
   try {
-    const envFile = Buffer.from(env, "base64");
+    const envFile = decodeBase64(env);
     const variables = parseEnvFile(envFile);
     await unpack(path, work);
     await writeScripts(path, readProcfile(`${path}/app/Procfile`), variables);
@@ -180,7 +180,7 @@ async function writeScripts(
 }
 
 /**
- * Prefers bash, because Procfiles are written for it, as on Heroku. Older Procfiles may rely on dash's `echo`, which
+ * Prefers bash, because Procfiles are written for it, as on Heroku. Some Procfiles rely on dash's `echo`, which
  * interprets backslash escapes, so `xpg_echo` is enabled where /bin/sh is dash.
  */
 function shellCommand(): string {

@@ -1,6 +1,6 @@
 /** Implements the `logs` step, which reads an application's log lines from the systemd journal. */
-import { attempt } from "../base/attempt.ts";
 import { NO_BYTES } from "../base/bytes.ts";
+import { parseJson } from "../base/json.ts";
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -27,8 +27,8 @@ export const LOGS_REQUEST = objectOf({
   process: described(TEXT, "'' for all."),
   count: NUMBER,
   isExplanation: described(FLAG, "True for the text of a check's 'explain', in place of JSON."),
-  search: described(SEARCH, "It replaces 'count'. Hosts before version 1.8.0 ignore it."),
-  page: described(PAGE, "Where to search. Hosts before version 1.10.0 ignore this and the fields below."),
+  search: described(SEARCH, "It replaces 'count'."),
+  page: described(PAGE, "Where to search."),
   mayWait: described(FLAG, "Set by the handler, not by the client."),
   wantsStatus: FLAG,
 }, ["search", "page", "mayWait", "wantsStatus"]);
@@ -193,7 +193,7 @@ function journalCommand(app: string, processes: readonly string[], option: strin
 
 /** Parses a journal entry. Returns undefined for journalctl's warnings, which are not JSON. */
 function lineOf(json: string, app: string, processes: readonly string[]): Entry | undefined {
-  const entry = attempt(() => JSON.parse(json) as Record<string, unknown>);
+  const entry = parseJson(json) as Record<string, unknown> | undefined;
   const process = processes.find((each) => `${serviceOf(app, each)}.service` === entry?.["_SYSTEMD_UNIT"]);
   if (entry === undefined || process === undefined) return undefined;
   // journalctl encodes a message as a byte array if it contains control characters, such as color codes.

@@ -1,5 +1,6 @@
 /** Determines the state of an application process that runs under systemd. Does not require D-Bus. */
 import { attempt } from "../base/attempt.ts";
+import { parseJson } from "../base/json.ts";
 import { encodeProcessLine, type ProcessFacts } from "../base/process_line.ts";
 import { described, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -136,7 +137,7 @@ export async function readRecords(
   const output = await outputOf(`journalctl ${options} ${matches}`, platform);
   return {
     // journalctl's warnings are not JSON.
-    messages: output.split("\n").map((line) => attempt(() => JSON.parse(line) as Message) ?? {}),
+    messages: output.split("\n").map((line) => (parseJson(line) ?? {}) as Message),
     startedAtMs,
     writtenAtMs: modifiedAtMs(`${UNIT_DIRECTORY}/${service}.service`),
     isDisabled: modifiedAtMs(bootLink(service)) === undefined,

@@ -3,6 +3,7 @@
  * application's user, so a symlink cannot trick root into reading a protected file.
  */
 import { Buffer } from "node:buffer";
+import { decodeBase64 } from "../base/base64.ts";
 import type { Platform } from "../platform/platform.ts";
 import { type App, AppError, stateDirectory, userOf } from "./app.ts";
 import { TEXT_BYTES_MAX } from "./saved_text.ts";
@@ -50,9 +51,9 @@ test -f $file && test -r $file && echo $file && head -c ${SCRIPT_BYTES_MAX} $fil
         `with the first version: serf rollout -retain -file=app.tar.gz -file=.env ${app} VERSION`,
     );
   }
-  const bytes = Buffer.from(lines.join(""), "base64");
+  const bytes = decodeBase64(lines.join(""));
   if (file === SENT_ENV) return { bytes, isAsSent: true };
-  return { bytes: Buffer.from(envFileWith(variablesIn(bytes.toString()))), isAsSent: false };
+  return { bytes: Buffer.from(envFileWith(variablesIn(new TextDecoder().decode(bytes)))), isAsSent: false };
 }
 
 /** @returns the script's output, or "" if no version is running. */

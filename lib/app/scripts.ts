@@ -142,8 +142,8 @@ exit 1
 }
 
 /**
- * True if the installed `restart` script lists the process without a public port. Scripts from before version 1.7.0
- * don't include this information.
+ * True if the installed `restart` script lists the process without a public port. An installed script may lack this
+ * information.
  */
 export function isLocalIn(restart: string, process: string): boolean {
   return restart.includes(`\nrestart ${process} "" `);

@@ -1,8 +1,8 @@
 /**
  * Finds the application archive and `.env` among a rollout's files. This code runs in the handler, as the agent's user.
  */
-import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
+import { encodeBase64 } from "../base/base64.ts";
 import { described, FLAG, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { ENV_FILE, SIGNATURE_FILE } from "../base/app_file_names.ts";
 import { AppError } from "./app.ts";
@@ -31,7 +31,7 @@ export async function readSentFiles(directory: string): Promise<SentFiles> {
   const archivePath = `${directory}/${archiveAmong(names)}`;
   const hasEnv = names.includes(ENV_FILE);
   if (hasEnv) checkTextSize(ENV_FILE, Deno.statSync(`${directory}/${ENV_FILE}`).size);
-  const env = hasEnv ? Buffer.from(Deno.readFileSync(`${directory}/${ENV_FILE}`)).toString("base64") : "";
+  const env = hasEnv ? encodeBase64(Deno.readFileSync(`${directory}/${ENV_FILE}`)) : "";
   const hash = createHash("sha256").update(`${hasEnv} ${env}\n`);
   for await (const chunk of chunksOf(archivePath)) hash.update(chunk);
   return {

@@ -13,6 +13,7 @@
 import { concatBytes } from "../base/bytes.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
+import { parseJson } from "../base/json.ts";
 import { readStored, type Schema } from "../base/schema.ts";
 import type { ClientPlatform, StreamConnection } from "../platform/platform.ts";
 import { AppError, socketPath, type Step } from "./app.ts";
@@ -102,7 +103,7 @@ export class Caller {
     }
     this.#left = 0;
     const text = new TextDecoder().decode(concatBytes(chunks));
-    const request = readStored(schema, attempt(() => JSON.parse(text)));
+    const request = readStored(schema, parseJson(text));
     if (request === undefined) {
       throw new AppError("The request is invalid. Only 'serf app' can use this socket");
     }

@@ -6,7 +6,7 @@ import { entriesOf, parseEnvFile } from "./env_file.ts";
 import { checkTextSize, decodeSavedText } from "./saved_text.ts";
 import { quote } from "./shell.ts";
 
-/** The original `.env`, relative to a version's directory. Missing from versions built before Serf 1.8.0. */
+/** The original `.env`, relative to a version's directory. Missing from old builds. */
 export const SENT_ENV = "env";
 /** The script that enters the app directory and exports the variables. Relative to a version's directory. */
 export const ENV_SCRIPT = "run/.env";

@@ -1,9 +1,5 @@
-/** Go-compatible Base64. The decoder requires padding, ignores line breaks, and reports the offset of any error. */
-
-/** Encodes at most 64 KiB as Base64. The limit exists because each byte becomes an argument of one function call. */
-export function encodeBase64(bytes: Uint8Array): string {
-  return btoa(String.fromCharCode(...bytes));
-}
+/** A Go-compatible Base64 decoder. It requires padding, ignores line breaks, and reports the offset of any error. */
+import { decodeBase64 } from "./base64.ts";
 
 /**
  * Decodes Base64 as Go's standard decoder does. The unused bits of the last character are ignored.
@@ -16,7 +12,7 @@ export function decodeGoBase64(text: string): Uint8Array {
   const count = digits.replace(/[\r\n]/g, "").length % 4;
   if (end < text.length) checkPadding(text, end, count);
   else if (count > 0) throw illegal(end - count);
-  return Uint8Array.from(atob(digits), (char) => char.charCodeAt(0));
+  return decodeBase64(digits);
 }
 
 /** Checks the padding: one `=` after a final group of 3 characters, or two after a group of 2. */

@@ -6,7 +6,7 @@ export const UPTIME_S_MIN = 5;
 /** `systemctl restart` can return this long before the process has recorded its start. */
 const LAUNCH_MS = 900;
 
-// What the check prints until the worker passes. Scripts installed by released versions print the same texts.
+// What the check prints until the worker passes. Scripts that are already installed print the same texts.
 export const NOT_RUNNING_TEXT = "the process does not run";
 export const SHORT_UPTIME_TEXT = `the process has run for less than ${UPTIME_S_MIN} s`;
 

@@ -14,7 +14,7 @@ import type { DiskWatch, WatchedStorage } from "../support/disk_watch.ts";
 import { stateFileAdvice } from "../support/storage_advice.ts";
 
 const REPORTED = { serviceChecks: listOf(SERVICE_CHECK), drainedAtMs: NUMBER, drains: listOf(DRAIN) };
-/** `savedAt` holds the wall-clock time and the host's uptime. Version 1.2.0 does not write it. */
+/** `savedAt` holds the wall-clock time and the host's uptime. It is missing in old files. */
 const SAVED = objectOf({ ...REPORTED, savedAt: listOf(NUMBER) }, ["drainedAtMs", "drains", "savedAt"]);
 /** The part of an agent's report that is about checks. */
 export type ChecksReport = Omit<Of<typeof SAVED>, "savedAt"> & { readonly isHeld?: boolean };

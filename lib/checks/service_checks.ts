@@ -216,7 +216,6 @@ export class ServiceChecks {
     const rest = this.#drains.targets.filter((target) => this.#checksOf([target], named).length > 0);
     return [
       ...this.#checksOf(named).some(({ spec }) => this.#isHeld(spec)) ? [HOLD_TEXT] : [],
-      // Version 1.4.0 of `serf drain` matches the first sentence.
       ...rest.map((target) =>
         `The drain of ${target || "all services"} goes on. Run 'serf drain -off' to end all drains`
       ),

@@ -1,18 +1,6 @@
 /**
- * Creates an agent's deployment components and wires them together. See README.md in this folder.
- *
- * Each subfolder is a layer, and may only import from the layers listed before it. For an introduction to a layer, read
- * the file shown here:
- * 1. model/revision.ts
- * 2. peers/cluster.ts
- * 3. retained/retained_values.ts
- * 4. records/record.ts
- * 5. leases/lease.ts
- * 6. file_sets/local_set_manager.ts
- * 7. host/host.ts
- * 8. rollback/history.ts
- * 9. leader/leader.ts
- * 10. status/survey.ts
+ * Creates an agent's deployment components and wires them together. README.md in this folder lists the layers, and
+ * the file to start with in each.
  */
 import { SizeLimitError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
@@ -23,6 +11,7 @@ import type { AdmittedRun, EventHandlers, RunAdmitter } from "../handlers/event_
 import { sourceOf } from "../handlers/event_source.ts";
 import type { DeploymentReport } from "../report/deployments.ts";
 import type { Platform } from "../platform/platform.ts";
+import { EventOrder } from "../retained/event_order.ts";
 import { isNewer } from "../serf/event_log/newest_events.ts";
 import type { UserEvent } from "../serf/events.ts";
 import type { Serf } from "../serf/serf.ts";
@@ -37,19 +26,20 @@ import { HostHistory } from "./host/host_history.ts";
 import { HostState } from "./host/host_state.ts";
 import { RolloutTarget } from "./host/target.ts";
 import { Leader, type RolloutHistory } from "./leader/leader.ts";
-import type { LeaderContext } from "./leader/leader_context.ts";
+import type { LeaderContext } from "./fleet/leader_context.ts";
 import type { Rollout } from "./leader/rollout.ts";
 import { GrantedLeases } from "./leases/granted_leases.ts";
-import type { RetainedEntry } from "./model/entry.ts";
+import type { RetainedEntry } from "../retained/entry.ts";
 import type { RollbackRequest, RolloutRequest } from "./model/request.ts";
-import { type Cluster, EventOrder } from "./peers/cluster.ts";
-import { PeerCalls } from "./peers/peer_calls.ts";
+import type { Cluster } from "./peers/cluster.ts";
+import { PeerCalls } from "../peers/peer_calls.ts";
 import { newestRevision } from "./records/handler_cursors.ts";
 import { HeardRollouts } from "./records/heard_rollouts.ts";
-import { mergeOlderState, noteOf } from "./records/older_agents.ts";
+import { backupOf, restoreBackups } from "./records/cursor_backup.ts";
+import { recordOfDelivery } from "./records/migrations.ts";
 import { awayTimes, type NameRecord } from "./records/record.ts";
 import { Records, type RecordStorage } from "./records/records.ts";
-import { checkDeployable, RetainedValues } from "./retained/retained_values.ts";
+import { checkDeployable, RetainedValues } from "../retained/retained_values.ts";
 import { type DiskReport, HostReport } from "./status/host_report.ts";
 import type { Survey } from "./status/survey.ts";
 import { SurveyAnswers } from "./status/survey_answers.ts";
@@ -108,7 +98,7 @@ export class Deployments implements RunAdmitter {
     const host = this.#createHost();
     this.#state = new HostState(cluster, host);
     this.#hostReport = new HostReport(host, this.#state, options.fileSupport);
-    this.#mergeOlderState();
+    this.#restoreCursors();
     // Read these times before creating the deployer, which updates the records of the runs that it resumes.
     const awayMs = awayTimes(this.#records.all, clock.wallMs());
     const heard = new HeardRollouts(clock, extras);
@@ -278,28 +268,26 @@ export class Deployments implements RunAdmitter {
     };
   }
 
-  /** Imports the runs that older agents performed here, and keeps their notes up to date. See older_agents.ts. */
-  #mergeOlderState(): void {
-    const { serf, handlers: { notes }, platform: { clock } } = this.#options;
-    mergeOlderState(this.#records, {
-      notes: notes?.restored ?? [],
-      delivered: serf.events.newestDelivered,
-      wallMs: clock.wallMs(),
-      valueOf: (name) => this.retained.table.valueOf(name),
-      handlersOf: (name) => this.#state.handlersOf(name).filter(({ once }) => !once),
-    });
-    notes?.keep(() => this.#records.all.flatMap((record) => noteOf(record) ?? []));
-    for (const record of this.#records.all) this.#onRecord(record);
+  /** Completes the records from the cursor backups, and keeps the backups up to date from then on. */
+  #restoreCursors(): void {
+    const { serf, handlers: { backups } } = this.#options;
+    const records = this.#records;
+    restoreBackups(records, backups?.restored ?? [], (name) => this.retained.table.valueOf(name));
+    for (const [name, revision] of records.isFirstStart ? serf.events.newestDelivered : []) {
+      const handlers = this.#state.handlersOf(name).filter(({ once }) => !once);
+      if (handlers.length > 0 && newestRevision(records.of(name)) === undefined) {
+        records.put(recordOfDelivery(name, revision, handlers));
+      }
+    }
+    backups?.keep(() => records.all.flatMap((record) => backupOf(record) ?? []));
+    for (const record of records.all) this.#onRecord(record);
   }
 
-  /**
-   * Called whenever a record changes. Writes a note for older agents, and ensures that future events are ordered after
-   * the record's cursors.
-   */
+  /** Backs up a changed record, and ensures that future events are ordered after its cursors. */
   #onRecord(record: NameRecord): void {
-    const note = noteOf(record);
-    if (note !== undefined) this.#options.handlers.notes?.append(note);
-    if (record.runs.some(({ files }) => files)) this.files.sets?.saveNote();
+    const backup = backupOf(record);
+    if (backup !== undefined) this.#options.handlers.backups?.append(backup);
+    if (record.runs.some(({ files }) => files)) this.files.sets?.saveMarker();
     this.#cluster.order.observeStamp(record.name, newestRevision(record)?.stamp);
   }
 

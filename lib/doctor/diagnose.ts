@@ -7,7 +7,7 @@ import { brokenLinks } from "./rules/broken_links.ts";
 import { failedMembers, unreachable } from "./rules/unreachable.ts";
 import { unprovenLoss } from "./rules/unproven_loss.ts";
 import { nameConflicts, wrongAddresses } from "./rules/names.ts";
-import { otherTimings, wrongClocks } from "./rules/differences.ts";
+import { otherTimings, unsupportedVersions, wrongClocks } from "./rules/differences.ts";
 import { localFaults } from "./rules/local_faults.ts";
 import { ownFirewalls } from "./rules/own_firewall.ts";
 import { heavyLoss } from "./rules/heavy_loss.ts";
@@ -108,6 +108,7 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   queues,
   wrongClocks,
   otherTimings,
+  unsupportedVersions,
   mergedClusters,
 ];
 

@@ -78,6 +78,7 @@ export const FINDING_CODES = [
   "udp-inbound-blocked",
   "udp-limited",
   "udp-outbound-blocked",
+  "version-unsupported",
   "versions-differ",
   "write-failed",
 ] as const;
@@ -169,7 +170,6 @@ export const DIAGNOSIS = objectOf({
   notes: described(listOf(TEXT), "Observations that do not yet amount to a finding."),
   /** Undefined if there are none. */
   drained: described(listOf(TEXT), "The queried members that are drained. Each has an entry in 'notes'."),
-  /** Remarks have their own list, because version 1.3.0 treats every note as a sign of a problem. */
   remarks: described(
     listOf(REMARK),
     "Informational messages that do not indicate a problem. Omitted if empty.",
@@ -179,7 +179,6 @@ export const DIAGNOSIS = objectOf({
     FLAG,
     "True if the diagnosis timed out before the links were evaluated or all queried agents had reported.",
   ),
-  /** Undefined if an older version ran the diagnosis. */
   version: described(TEXT, "The version of the program that ran the diagnosis."),
-}, ["unchecked", "notes", "drained", "remarks", "services", "isIncomplete", "version"]);
+}, ["unchecked", "notes", "drained", "remarks", "services", "isIncomplete"]);
 export type Diagnosis = Of<typeof DIAGNOSIS>;

@@ -7,7 +7,7 @@ import type { EventReports } from "../serf/event_log/event_log.ts";
 import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { type ClusterView, localShare } from "./chosen_member.ts";
 import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
-import { SavedEvents, type SavedNotes } from "./saved_events.ts";
+import { type SavedBackups, SavedEvents } from "./saved_events.ts";
 import { hashScript, type SavedEvent } from "./saved_records.ts";
 import { commandOf, nameScripts } from "./script_names.ts";
 import { isSerial, nextSerialQueue, ScriptQueue, type ScriptRun } from "./script_queue.ts";
@@ -123,8 +123,8 @@ export class EventHandlers {
   }
 
   /** Undefined without a snapshot. */
-  get notes(): SavedNotes | undefined {
-    return this.#saved?.notes;
+  get backups(): SavedBackups | undefined {
+    return this.#saved?.backups;
   }
 
   /** The handlers whose filters match a user event with this name, without duplicates. */

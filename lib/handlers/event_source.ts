@@ -8,7 +8,7 @@ export interface Senders {
   member(name: string): unknown;
 }
 
-/** @returns the sender's name, or undefined if the event came from an older agent or an unknown member. */
+/** @returns the sender's name, or undefined if the event came from a HashiCorp agent or an unknown member. */
 export function sourceOf(serf: Senders, event: UserEvent | QueryEvent): string | undefined {
   if (event.type === "query") return event.sourceNode || undefined;
   if (event.id === undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Builds and recognizes the error message for a failed `prepare` command. Older agents have no error code for this
- * failure, so the message is the only way to identify it.
+ * Builds and recognizes the error message for a failed `prepare` command. A host's result has no code for this failure,
+ * so the message is the only way to identify it.
  */
 
 const PREFIX = "it could not prepare this version: ";

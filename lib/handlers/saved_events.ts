@@ -5,10 +5,10 @@ import { Timer } from "../base/timer_heap.ts";
 import type { EventJournal } from "../serf/event_log/position_file.ts";
 import type { UserEvent } from "../serf/events.ts";
 import {
-  decodeNotes,
+  decodeBackups,
   decodeRecords,
+  encodeBackup,
   encodeDone,
-  encodeNote,
   encodeWaiting,
   hashScript,
   type SavedEvent,
@@ -20,16 +20,16 @@ const START_MS = 5_000;
 const LINES_BURST = 3;
 const LINES_PER_SECOND = 0.1;
 
-/** JSON objects that are saved alongside the queued events. */
-export interface SavedNotes {
+/** JSON objects that are saved alongside the queued events. Deployments back up their cursors here. */
+export interface SavedBackups {
   readonly restored: readonly unknown[];
-  /** @param allNotes returns the notes that replace all earlier ones when the file is rewritten. */
-  keep(allNotes: () => readonly unknown[]): void;
-  append(note: unknown): void;
+  /** @param allBackups returns the backups that replace all earlier ones when the file is rewritten. */
+  keep(allBackups: () => readonly unknown[]): void;
+  append(backup: unknown): void;
 }
 
 export class SavedEvents {
-  readonly notes: SavedNotes;
+  readonly backups: SavedBackups;
   readonly #journal: EventJournal;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -45,12 +45,13 @@ export class SavedEvents {
     this.#logger = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND);
     this.#waiting = new Set(waiting);
     this.#lastKey = waiting.at(-1)?.key ?? 0;
-    const restored = decodeNotes(journal.restored);
-    const keep = (allNotes: () => readonly unknown[]) => {
-      journal.records = () => [...Array.from(this.#waiting, encodeWaiting), ...allNotes().map(encodeNote)];
+    const restored = decodeBackups(journal.restored);
+    const keep = (allBackups: () => readonly unknown[]) => {
+      journal.records =
+        () => [...Array.from(this.#waiting, encodeWaiting), ...allBackups().map(encodeBackup)];
     };
     keep(() => restored);
-    this.notes = { restored, keep, append: (note) => journal.append(encodeNote(note)) };
+    this.backups = { restored, keep, append: (backup) => journal.append(encodeBackup(backup)) };
     if (malformed === 0) return;
     logger.log(
       LogLevel.warn,
@@ -86,7 +87,7 @@ export class SavedEvents {
 
   /**
    * Removes an event before its run starts. The run might reboot the host, and must not be repeated afterwards.
-   * @param saved undefined for a run that has only a note to save.
+   * @param saved undefined for a run that has only a backup to save.
    * @param start called when the removal has been written to disk, has failed or has timed out.
    * @returns a function that cancels the start and saves the event again. Use it only before `start` is called.
    */

@@ -3,8 +3,9 @@
  * `<snapshot path>.events` file. They hold the user events that are queued for handlers, and track which events were
  * already received. See interfaces.md 5.
  */
-import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
+import { attempt } from "../base/attempt.ts";
+import { decodeBase64, encodeBase64 } from "../base/base64.ts";
 import type { UserEvent } from "../serf/events.ts";
 import { decodeText, encodeText } from "../wire/text.ts";
 import { setNewest } from "../base/newest_entries.ts";
@@ -49,8 +50,8 @@ export function encodeWaiting({ key, event, sender, script, isBuffered }: SavedE
     id: id && [id.log, id.number, id.stamp],
     lTime: `${lTime}`,
     // Use base64, because JSON escaping can take six bytes per character.
-    name: toBase64(encodeText(name)),
-    payload: payload && toBase64(payload),
+    name: encodeBase64(encodeText(name)),
+    payload: payload && encodeBase64(payload),
     coalesce,
   };
 }
@@ -60,14 +61,12 @@ export function encodeDone({ key }: SavedEvent): unknown {
   return { done: key };
 }
 
-/**
- * Encodes a record that is not tied to an event. It uses key 0, which no event has, so that version 1.2.0 ignores it.
- */
-export function encodeNote(note: unknown): unknown {
-  return { done: 0, note };
+/** Encodes a record that is not tied to an event. It uses key 0, which no event has. */
+export function encodeBackup(backup: unknown): unknown {
+  return { done: 0, note: backup };
 }
 
-export function decodeNotes(records: readonly unknown[]): unknown[] {
+export function decodeBackups(records: readonly unknown[]): unknown[] {
   return records.flatMap((record) => Object(record).note ?? []);
 }
 
@@ -92,12 +91,14 @@ function decodeWaiting(fields: Record<string, unknown>): SavedEvent | undefined 
     isList(script, 2, isText) && typeof isBuffered === "boolean" &&
     (id === undefined || isList(id, 3, isCount));
   if (!isValid) return undefined;
-  const nameBytes = fromBase64(name);
+  const nameBytes = attempt(() => decodeBase64(name));
+  const payloadBytes = payload === null ? null : attempt(() => decodeBase64(payload));
+  if (nameBytes === undefined || payloadBytes === undefined) return undefined;
   const event: UserEvent = {
     type: "user",
     lTime: BigInt(lTime),
     name: decodeText(nameBytes, 0, nameBytes.length),
-    payload: payload === null ? null : fromBase64(payload),
+    payload: payloadBytes,
     coalesce,
     ...(id && { id: { log: id[0]!, number: id[1]!, stamp: id[2]! } }),
   };
@@ -114,12 +115,4 @@ function isCount(value: unknown): value is number {
 
 function isList<T>(value: unknown, length: number, isItem: (item: unknown) => item is T): value is T[] {
   return Array.isArray(value) && value.length === length && value.every(isItem);
-}
-
-function toBase64(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("base64");
-}
-
-function fromBase64(text: string): Uint8Array {
-  return new Uint8Array(Buffer.from(text, "base64"));
 }

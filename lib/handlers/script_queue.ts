@@ -37,7 +37,7 @@ export interface RunWatcher {
   readonly signal: AbortSignal;
   /**
    * Called when the run reaches the front of its queue. Returning `wait` blocks the whole queue until
-   * `EventHandlers.startAll` is called. Any note saved here is written to disk before the script runs.
+   * `EventHandlers.startAll` is called. Any cursor backup saved here is written to disk before the script runs.
    */
   admit(): Admission;
   /** Extra environment variables for the script. Called after `admit` returns `start`. */

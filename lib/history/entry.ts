@@ -85,7 +85,7 @@ export function lastMsOf({ atMs, lastMs }: Pick<Entry, "atMs" | "lastMs">): numb
 
 /**
  * Encodes an entry as an array, for storage and transmission. The fifth element is either the count or the reason.
- * Older versions ignore an unexpected value there, whereas they would mistake a reason in `detail` for an address.
+ * The reason does not go into `detail`, which readers take for an address.
  */
 export function toArray(entry: Entry): readonly (number | string)[] {
   const { atMs, kind, about, detail, reason, count, longestMs } = entry;

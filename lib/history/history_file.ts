@@ -1,13 +1,14 @@
 /**
  * Encodes and decodes history files. A history file contains:
  * - One line with the format version.
- * - One line with the node's name. Older agents did not write this line.
+ * - One line with the node's name. It is missing in old files.
  * - One line per entry.
  *
  * If the file is emptied while the agent runs, for example by logrotate's `copytruncate`, only entries follow.
  *
  * When an incident recurs, its entry is appended again with a higher count. The new line supersedes the old line.
  */
+import { parseJson } from "../base/json.ts";
 import { type Entry, fromArray, toArray } from "./entry.ts";
 import { fittingCount } from "../base/fitting_count.ts";
 
@@ -53,7 +54,7 @@ export function decodeHistoryFile(bytes: Uint8Array): HistoryFile {
   if (!hasHeader && !wasEmptied(text)) throw new Error(NO_HISTORY);
   const lines = text.slice(hasHeader ? FORMAT_LINE.length : 0).split("\n");
   const isWhole = lines.pop() === "";
-  const values = lines.map(parse);
+  const values = lines.map(parseJson);
   const node = (values[0] as { node?: unknown } | null | undefined)?.node;
   return { node: typeof node === "string" ? node : undefined, entries: entriesOf(values), isWhole };
 }
@@ -61,7 +62,7 @@ export function decodeHistoryFile(bytes: Uint8Array): HistoryFile {
 /** True if the first line that isn't blank is an entry, or if there is no such line. */
 function wasEmptied(text: string): boolean {
   const [first] = text.trimStart().split("\n", 1);
-  return first === "" || fromArray(parse(first!)) !== undefined;
+  return first === "" || fromArray(parseJson(first!)) !== undefined;
 }
 
 function entriesOf(values: readonly unknown[]): Entry[] {
@@ -77,12 +78,4 @@ function entriesOf(values: readonly unknown[]): Entry[] {
 
 function lineOf(entry: Entry): string {
   return JSON.stringify(toArray(entry)) + "\n";
-}
-
-function parse(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,11 +1,11 @@
 /**
  * Implements `ClusterSource` for the agent's built-in HTTP server by calling the agent directly, in the same process.
  */
+import { encodeBase64 } from "../base/base64.ts";
 import { FilterCheck } from "../support/regex/filter_check.ts";
 import { ListPacer } from "../support/list_pacer.ts";
 import { ipText, joinHostPort } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
-import { encodeBase64 } from "../base/go_base64.ts";
 import type { Clock } from "../base/ports.ts";
 import { keyUse } from "./key_use.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";

@@ -6,11 +6,12 @@
  */
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
-import type { Deployed, RetainedValue } from "../deploy/model/inventory.ts";
+import type { Deployed } from "../deploy/model/inventory.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
 import type { AgentReport } from "../report/report.ts";
 import type { Services } from "../report/services.ts";
+import type { RetainedValue } from "../retained/listing.ts";
 
 /** The network coordinate of a member. The distance between two coordinates is a round-trip time in seconds. */
 export const COORDINATE = objectOf({

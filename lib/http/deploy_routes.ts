@@ -1,6 +1,7 @@
 /** HTTP API routes for deployments and retained values. */
 import { objectOf, type Of, TEXT } from "../base/schema.ts";
-import { DEPLOYED, RETAINED } from "../deploy/model/inventory.ts";
+import { DEPLOYED } from "../deploy/model/inventory.ts";
+import { RETAINED } from "../retained/listing.ts";
 import { HttpError } from "./http_error.ts";
 import { BASE64, decodePayload, orRefuse } from "./payloads.ts";
 import { jsonResponse, type Route } from "./route.ts";
@@ -17,7 +18,7 @@ export const DEPLOY_ROUTES: readonly Route[] = [
       name: "Only the event with this name.",
       history: "Set to `true` to include earlier runs. Requires `name`.",
     },
-    statuses: { 501: "The agent that `serf ui` is connected to is too old." },
+    statuses: { 501: "The agent that `serf ui` is connected to is HashiCorp's." },
     schema: DEPLOYED,
     answer: async ({ context, query }) =>
       jsonResponse(await context.source.deployed(query.get("name") ?? "", query.get("history") === "true")),
@@ -27,7 +28,7 @@ export const DEPLOY_ROUTES: readonly Route[] = [
     path: "/v1/retained",
     command: "retained",
     summary: "The retained values of the cluster.",
-    statuses: { 501: "The agent that `serf ui` is connected to is too old." },
+    statuses: { 501: "The agent that `serf ui` is connected to is HashiCorp's." },
     schema: RETAINED,
     answer: async ({ context }) => jsonResponse({ values: await context.source.retained.list() }),
   },

@@ -92,7 +92,7 @@ export function reportMetrics(
   });
 }
 
-/** Returns no values if the state is unknown, which happens when `serf ui` is connected to an older agent. */
+/** Returns no values if the state is unknown, which happens when `serf ui` is connected to a HashiCorp agent. */
 function encryptionStates(report: AgentReport): Labelled {
   const actual = encryptionOf(report);
   const states = actual === "unknown" ? [] : ["none", "not_enforced", "enforced"];

@@ -1,5 +1,5 @@
 /** The route table for the HTTP API. Deployment routes are defined in deploy_routes.ts. */
-import { encodeBase64 } from "../base/go_base64.ts";
+import { encodeBase64 } from "../base/base64.ts";
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { DIAGNOSIS } from "../doctor/finding.ts";
 import { CLUSTER_HISTORY } from "../history/schema.ts";

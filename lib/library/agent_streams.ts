@@ -6,8 +6,8 @@ import { CLIENT_CLOSED, type EventRecord, type RpcClient } from "../rpc/rpc_clie
 export interface RecordListener {
   onRecord(record: EventRecord, client: RpcClient): void;
   /**
-   * Called when the agent reports lost events. Define this method to opt in to these reports. Older agents and
-   * HashiCorp's agents never report lost events.
+   * Called when the agent reports lost events. Define this method to opt in to these reports. HashiCorp's agents
+   * never report lost events.
    */
   onGap?(): void;
   /** Called if the agent rejects the subscription. */

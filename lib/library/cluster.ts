@@ -143,7 +143,7 @@ export interface UserMessage {
   readonly type: "user";
   /**
    * The sender's name. Undefined if the sender is not in the member list. Also undefined if the message came from or
-   * through a HashiCorp agent or an older agent.
+   * through a HashiCorp agent.
    */
   readonly from?: string;
   readonly name: string;
@@ -178,7 +178,7 @@ export type ClusterEvent = MembersEvent | MemberChange | UserMessage;
  * ```
  */
 export interface Question {
-  /** The sender's name. Undefined for a `Client` that is connected to a HashiCorp agent or an older agent. */
+  /** The sender's name. Undefined for a `Client` that is connected to a HashiCorp agent. */
   readonly from?: string;
   readonly name: string;
   readonly payload: Payload;
@@ -322,7 +322,7 @@ export interface ExtendedCluster extends Cluster {
   /**
    * Sends a request to one member and returns the answer. That member's {@linkcode Cluster.answer} handler runs at most
    * once.
-   * @param payload the request body, up to 60,000 bytes. With a HashiCorp agent or an older agent, the limit is the
+   * @param payload the request body, up to 60,000 bytes. With a HashiCorp agent, the limit is the
    *   same as for {@linkcode Cluster.query}.
    * @throws {SerfError} if there is no answer. The error's `code` gives the reason. If the code is `SERF_TIMEOUT`, the
    *   handler may still have run.

@@ -1,5 +1,5 @@
 /** The library's API for retained events, which the cluster stores for members that join later. */
-import { payloadOf } from "../deploy/model/entry.ts";
+import { payloadOf } from "../retained/entry.ts";
 import type { CallOptions, Payload } from "./cluster.ts";
 import { textOfPayload } from "./payload.ts";
 
@@ -27,7 +27,7 @@ export interface RetainedEvent {
 }
 
 /**
- * The `Member` and `Client` methods for retained events. A `Client` requires agent version 1.3.0 or later.
+ * The `Member` and `Client` methods for retained events. They don't work with HashiCorp's agent.
  *
  * @example
  * ```ts

@@ -43,11 +43,11 @@ export const DEPLOYMENT_FIELDS = {
   ),
   deployed: described(
     listOf(DEPLOYED_VERSION),
-    "The last run of each event, for up to 16 events. Omitted before version 1.4.0.",
+    "The last run of each event, for up to 16 events. Omitted for a HashiCorp agent.",
   ),
   installations: described(
     listOf(INSTALLATION),
-    "Up to 16 events that have run here. Omitted if empty, and before version 1.6.0.",
+    "Up to 16 events that have run here. Omitted if empty.",
   ),
   /** This field and the next three are present only for a few seconds after a diagnosis requests them. */
   keptSets: described(listOf(KEPT_SET), "The files of the retained versions and rollback targets."),

@@ -14,7 +14,7 @@ const RUN_FAILURE = objectOf({
   hasNotBegun: described(FLAG, "True if no handler started, so the host kept its version."),
   isRefused: described(
     FLAG,
-    "True if a 'prepare' command failed. Omitted otherwise, and before version 1.7.0.",
+    "True if a 'prepare' command failed. Omitted otherwise.",
   ),
   followsFailure: described(FLAG, "True if the previous run that started also failed."),
   hasSucceededBefore: described(FLAG, "True if an earlier run of this version has succeeded here."),

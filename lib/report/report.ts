@@ -87,7 +87,7 @@ export const LINK_TEST = objectOf({
   udpBytesMax: described(NUMBER, "The largest UDP payload that was sent."),
   udpError: described(
     TEXT,
-    "Why the agent's own host refused to send the UDP pings. Omitted if any was sent, and before version 1.10.0.",
+    "Why the agent's own host refused to send the UDP pings. Omitted if any was sent.",
   ),
   tcpMs: described(
     NUMBER,
@@ -160,7 +160,7 @@ const HANDLER = objectOf({
   wasDeployment: described(FLAG, "True if the last completed run belonged to a rollout or a catch-up."),
   event: described(
     TEXT,
-    "The event of the oldest current run, or else of the last run, such as 'user:deploy'. Omitted before version 1.6.0.",
+    "The event of the oldest current run, or else of the last run, such as 'user:deploy'.",
   ),
   failedEvent: described(TEXT, "The event of the last failed run."),
   unresolved: described(
@@ -204,7 +204,7 @@ export const REPORT = objectOf({
   /** The address that the agent advertises to other members. */
   address: ADDRESS,
   cluster: described(TEXT, "The name of its cluster on its host. Omitted for the default cluster."),
-  /** The version of the agent, such as `1.0.0`. */
+  /** The version of the agent, such as `2.0.0`. "" for a HashiCorp agent. */
   version: TEXT,
   startedAtMs: TIME,
   writtenAtMs: TIME,
@@ -217,11 +217,11 @@ export const REPORT = objectOf({
   healthScore: described(NUMBER, "0 is healthy."),
   /** 0 if it is unknown. */
   probeTimeoutMs: described(NUMBER, "The probe timeout. A round trip should be shorter."),
-  timings: described(TIMINGS, "The other timings. Omitted in the reports of versions before 1.4.0."),
+  timings: described(TIMINGS, "The other timings. Omitted for a HashiCorp agent."),
   aliveCount: described(NUMBER, "The number of members that it considers alive, itself included."),
   /** Empty without encryption. */
   keys: described(listOf(TEXT), "Fingerprints of the encryption keys, the primary key first."),
-  /** Undefined without a key, and in the reports of versions without this field. */
+  /** Undefined without a key, and for a HashiCorp agent. */
   encryption: described(ENCRYPTION, "Encryption is enforced if both fields are false."),
   /** This list and the next two have at most 16 entries each, the newest first. */
   standstills: described(listOf(STANDSTILL), "Periods in which the process did not run."),
@@ -297,7 +297,7 @@ export const REPORT = objectOf({
     NUMBER,
     "Only in a report for another agent: the age of the oldest unfinished test that a diagnosis has requested.",
   ),
-  /** Undefined in the reports of versions without this field. At most 256 pings. */
+  /** Undefined for a HashiCorp agent. At most 256 pings. */
   pings: described(listOf(PINGS), "Which pings of the last 3 minutes were answered, by member."),
 }, [
   "cluster",

@@ -36,7 +36,7 @@ const SILENT_NAME = objectOf({
 });
 export type SilentName = Of<typeof SILENT_NAME>;
 
-/** Each field is omitted if it is empty. Older versions do not report these fields. */
+/** Each field is omitted if it is empty. */
 export const SETUP_FIELDS = {
   advertisedBridge: described(
     TEXT,

@@ -16,7 +16,10 @@ const REPORTED_SENDERS_MAX = 3;
 const NAME_CHARS_MAX = 100;
 
 const SENDER = objectOf({
-  name: described(TEXT, "The name of the member; '' if it is unknown, as for the events of older agents."),
+  name: described(
+    TEXT,
+    "The name of the member; '' if it is unknown, as for the events of HashiCorp's agents.",
+  ),
   count: NUMBER,
   example: described(
     TEXT,

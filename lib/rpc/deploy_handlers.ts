@@ -1,7 +1,7 @@
 /** Handles the RPC commands for rollouts and retained values (events that are kept for hosts that missed them). */
 import type { CommandUpload } from "../deploy/file_sets/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
-import { versionOf } from "../deploy/model/payload_version.ts";
+import { versionOf } from "../retained/payload_version.ts";
 import type { RolloutPlan } from "../deploy/model/progress.ts";
 import { PIECE_BYTES } from "../transfer/file_set.ts";
 import type { RpcBackend } from "./rpc_backend.ts";

@@ -1,4 +1,5 @@
 /** Decodes RPC replies that carry their result as a JSON string. */
+import { parseJson } from "../base/json.ts";
 import { repair, type Schema } from "../base/schema.ts";
 import { RpcError } from "./rpc_error.ts";
 
@@ -6,22 +7,14 @@ import { RpcError } from "./rpc_error.ts";
 const NO_LIMITS = { entries: Infinity, textLength: Infinity };
 
 /**
- * Parses a reply and coerces it to the schema. Fields that an older agent omits default to 0, false or empty.
+ * Parses a reply and coerces it to the schema. Fields that the agent omits default to 0, false or empty.
  * @throws {RpcError} if the reply is not valid JSON or has the wrong top-level type.
  */
 export function decodeResult(command: string, schema: Schema, text: string): unknown {
-  const value = parsed(text);
+  const value = parseJson(text);
   const type = Array.isArray(value) ? "array" : typeof value;
   if (value === null || type !== schema.type) {
     throw new RpcError(`the agent's reply to '${command}' is malformed`);
   }
   return repair(schema, value, NO_LIMITS);
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }

@@ -1,7 +1,7 @@
 /** Handles the RPC commands that report on the state of the cluster. */
 import type { Handlers } from "./served_commands.ts";
 
-/** The kinds of history entries that all clients recognize. Old clients would print `undefined` for any other kind. */
+/** The kinds of history entries that a client gets unless it sets `SkipsUnknown`. See interfaces.md. */
 const RELEASED_KINDS: readonly string[] =
   "joined returned moved failed left removed conflict started stopped paused handler-failed problem solved"
     .split(" ");

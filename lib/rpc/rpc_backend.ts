@@ -9,7 +9,7 @@ import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { MetricsSink } from "../base/metrics.ts";
 import type { Logger, LogLevel } from "../base/ports.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
-import type { RetainedValues } from "../deploy/retained/retained_values.ts";
+import type { RetainedValues } from "../retained/retained_values.ts";
 import type { Deployments } from "../deploy/deployments.ts";
 import type { Services } from "../report/services.ts";
 import type { AgentReport } from "../report/report.ts";

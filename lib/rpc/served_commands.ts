@@ -1,7 +1,7 @@
 /** Pairs each command in the RPC command table with its handler. */
 import { errorText } from "../base/error_text.ts";
 import { guestView } from "../base/guest_view.ts";
-import { auditText } from "../deploy/model/payload_version.ts";
+import { auditText } from "../deploy/model/audit_text.ts";
 import {
   type CommandSpec,
   type JsonCommand,

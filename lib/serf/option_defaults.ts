@@ -19,7 +19,6 @@ export const SERF_DEFAULTS = Object.freeze({
   queueCheckIntervalMs: 30_000,
   eventBuffer: 512,
   directMembersMax: 32,
-  relaysEvents: true,
   queryBuffer: 512,
   userEventBytesMax: 512,
   queryBytesMax: 1_024,

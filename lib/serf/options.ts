@@ -67,11 +67,6 @@ export interface SerfOptions {
    */
   readonly directMembersMax: number;
   /**
-   * False to act like version 1.8.0, which has no event relays. Simulations use this to test gossip and upgrades.
-   * @default {true}
-   */
-  readonly relaysEvents: boolean;
-  /**
    * Size of the deduplication window for queries, in Lamport clock ticks. Older queries are ignored.
    * @default {512}
    */

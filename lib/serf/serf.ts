@@ -115,7 +115,7 @@ export class Serf {
     this.#parts.eventLog.start(this.#recovery);
     this.memberlist.start(
       { router, broadcasts, states, coordinates, nodeEvents, conflicts, intents, callers },
-      encodeMeta(tags, options.memberlist.delegateProtocol, options.copies, [], options.relaysEvents),
+      encodeMeta(tags, options.memberlist.delegateProtocol, options.copies),
     );
     this.#parts.reaper.start();
     if (this.#recovery === undefined) onRejoined();
@@ -281,7 +281,6 @@ export class Serf {
       options.memberlist.delegateProtocol,
       copies,
       failedRuns,
-      options.relaysEvents,
     );
     if (meta.length > META_BYTES_MAX) throw new SizeLimitError(TAGS_TOO_LONG_TEXT);
     this.#engine.tags = new Map(tags);

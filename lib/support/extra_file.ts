@@ -1,9 +1,6 @@
 /**
- * Manages `SNAPSHOT.extra`, a JSON key-value store for state added after version 1.4.0. Unknown keys are preserved, so
- * the data survives a downgrade.
- *
- * Adding fields to the older state files is unsafe, because 1.4.0 discards any line with an unknown field. See
- * interfaces.md 5.
+ * Manages `SNAPSHOT.extra`, a JSON key-value store for deployment state. Unknown keys are preserved, so the data survives
+ * a downgrade. See interfaces.md 5.
  */
 import type { Clock, Logger, Storage } from "../base/ports.ts";
 import { readStored, type Schema } from "../base/schema.ts";

@@ -2,8 +2,8 @@
  * Reads and writes a state file stored next to the snapshot. The first line identifies the format and version. Each
  * remaining line is a JSON value.
  */
-import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
+import { parseJson } from "../base/json.ts";
 import { type Clock, type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import { StateFile } from "../base/state_file.ts";
 import { finished, waitAtMost } from "./timing.ts";
@@ -47,7 +47,7 @@ export class LineFile<Line> {
     const header = `${format.header}\n`;
     const text = new TextDecoder().decode(storage.read());
     const lines = text.startsWith(header) ? text.slice(header.length).split("\n").slice(0, -1) : [];
-    this.saved = lines.flatMap((line) => format.read(attempt(() => JSON.parse(line))) ?? []);
+    this.saved = lines.flatMap((line) => format.read(parseJson(line)) ?? []);
     const isWhole = text.startsWith(header) && text.endsWith("\n") && this.saved.length === lines.length;
     if (!isWhole && text !== "") {
       logger.log(LogLevel.warn, `agent: ${storage.path} is damaged. ${format.damageText}`);

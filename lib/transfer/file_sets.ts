@@ -43,9 +43,9 @@ export interface FileSetsOptions extends MemberDirectory {
   readonly metrics: MetricsSink;
   readonly setBytesMax: number;
   /**
-   * Returns text for the next process to read with {@linkcode FileDisk.readNote}. Kept as long as any set is stored.
+   * Returns text for the next process to read with {@linkcode FileDisk.readMarker}. Kept as long as any set is stored.
    */
-  readonly note?: () => string;
+  readonly marker?: () => string;
   /** See {@linkcode PieceStore.load}. */
   readonly untilUnused?: UntilUnused;
   /** Simulations use small pieces. @default {PIECE_BYTES} */
@@ -140,7 +140,7 @@ export class FileSets {
     const codec = new FrameCodec(crypto, random, options.keyring, options.label);
     this.#store = new PieceStore(options.disk, crypto, clock, reporter, {
       onChanged: (hash) => this.#entries.forEach(({ stored }) => stored.onStoreChanged(hash)),
-      note: options.note ?? (() => ""),
+      marker: options.marker ?? (() => ""),
       onDamaged: (hash) => this.#onDamaged(hash),
       canFree: (bytes) => this.#evictedFor(bytes).length > 0,
       free: (bytes) => this.#free(bytes),
@@ -250,9 +250,9 @@ export class FileSets {
     await this.#sweep();
   }
 
-  /** Call this when the text returned by the `note` option changes. */
-  saveNote(): void {
-    this.#store.saveNote();
+  /** Call this when the text returned by the `marker` option changes. */
+  saveMarker(): void {
+    this.#store.saveMarker();
   }
 
   /** Stops all downloads. The pieces stay on disk, unless the directory is temporary. */

@@ -43,7 +43,7 @@ export const PIECE_REPLY = record({
   content: ["Content", bytes],
   /** True if the reply is empty only because the member is already sending at full capacity. */
   isBusy: ["Busy", omitEmpty(flag)],
-  /** False in replies from version 1.5.0, which ignores the window and must not be sent flow control credits. */
+  /** The receiver sends flow control credits only after it has seen this field. */
   obeysWindow: ["Windowed", flag],
   /** Other members that have the set or are downloading it. */
   peers: ["Peers", list(text)],

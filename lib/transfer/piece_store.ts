@@ -29,8 +29,8 @@ export type UntilUnused = (name: string) => Promise<void> | undefined;
 export interface StoreObserver {
   /** Called when a piece is added to or removed from the store. */
   onChanged(hash: string): void;
-  /** The text for the note in the directory. */
-  note(): string;
+  /** The text for the marker in the directory. */
+  marker(): string;
   /** Called when a read finds a piece missing or corrupted. */
   onDamaged(hash: string): void;
   /** True if deleting spare sets could free this many bytes. */
@@ -199,7 +199,7 @@ export class PieceStore {
 
   /** Protects a piece from {@linkcode sweep}. Each call must be matched by a call to {@linkcode unpin}. */
   pin(hash: string): void {
-    if (this.#pins.size === 0) this.saveNote();
+    if (this.#pins.size === 0) this.saveMarker();
     this.#pins.set(hash, (this.#pins.get(hash) ?? 0) + 1);
   }
 
@@ -221,7 +221,7 @@ export class PieceStore {
    */
   sweep(mayDelete: () => Promise<boolean>): Promise<void> {
     this.#sweep = this.#sweep.then(async () => {
-      this.saveNote();
+      this.saveMarker();
       await Promise.all(this.#changes.values());
       const unused = [...this.#present.keys()].filter((hash) =>
         !this.#pins.has(hash) && !this.#protected.has(hash)
@@ -235,10 +235,10 @@ export class PieceStore {
     return this.#sweep;
   }
 
-  /** Writes the observer's note to the directory, or removes the note if no piece is pinned. */
-  saveNote(): void {
-    const save = () => this.directory.saveNote(this.#pins.size > 0 ? this.#observer.note() : undefined);
-    void this.#change("note", save);
+  /** Writes the observer's marker to the directory, or removes the marker if no piece is pinned. */
+  saveMarker(): void {
+    const save = () => this.directory.saveMarker(this.#pins.size > 0 ? this.#observer.marker() : undefined);
+    void this.#change("marker", save);
   }
 
   /** Checks the free space only once every few pieces. @throws {Error} if there is not enough disk space. */

@@ -17,8 +17,8 @@ export class StoreDirectory {
   readonly #reporter: Reporter;
   /** The errors for the most recent copies that could not be deleted, keyed by directory name. */
   readonly #unremoved = new Map<string, string>();
-  /** Null until this process has written or removed the note. */
-  #note: string | undefined | null = null;
+  /** Null until this process has written or removed the marker. */
+  #marker: string | undefined | null = null;
 
   constructor(disk: FileDisk, reporter: Reporter) {
     this.#disk = disk;
@@ -41,12 +41,12 @@ export class StoreDirectory {
     return other !== undefined;
   }
 
-  /** See {@linkcode FileDisk.writeNote}. Calls must not overlap. Never rejects. */
-  async saveNote(note: string | undefined): Promise<void> {
-    if (note === this.#note) return;
+  /** See {@linkcode FileDisk.writeMarker}. Calls must not overlap. Never rejects. */
+  async saveMarker(marker: string | undefined): Promise<void> {
+    if (marker === this.#marker) return;
     try {
-      await this.#disk.writeNote(note);
-      this.#note = note;
+      await this.#disk.writeMarker(marker);
+      this.#marker = marker;
       await this.isShared();
     } catch (error) {
       this.#reporter.warn(`Cannot save the list of stored files: ${errorText(error)}. Check the disk`);

@@ -8,7 +8,7 @@
  * copy-ID/       one handler's private copy of the files
  * ```
  *
- * Each agent that uses the directory also writes a small marker file there. See lib/platform/files/store_notes.ts.
+ * Each agent that uses the directory also writes a small marker file there. See lib/platform/files/store_markers.ts.
  */
 import type { Random } from "../base/ports.ts";
 import type { DiskEntry } from "../platform/platform.ts";

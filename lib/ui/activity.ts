@@ -2,6 +2,7 @@
  * Builds the entries for the dashboard's timeline of cluster activity. Similar events that occur within a few seconds
  * of each other are merged into one entry.
  */
+import { decodeBase64 } from "../base/base64.ts";
 import type { MemberReport } from "../report/report.ts";
 import type { SourceEvent } from "../http/cluster_source.ts";
 import { countText } from "./format.ts";
@@ -150,7 +151,7 @@ function canMerge(last: Activity, next: Activity): boolean {
 /** Decodes a payload as UTF-8. If the payload is not valid UTF-8, the result is its length, such as `20 bytes`. */
 function payloadText(base64: string): string {
   if (base64 === "") return "";
-  const bytes = Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
+  const bytes = decodeBase64(base64);
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
     return text.length > PAYLOAD_CHARS_MAX ? `${text.slice(0, PAYLOAD_CHARS_MAX)}\u2026` : text;

@@ -76,7 +76,7 @@ async function poll(
   }
 }
 
-/** @returns undefined if the agent is too old. */
+/** @returns undefined if the agent is HashiCorp's. */
 async function ask(signal: AbortSignal): Promise<Partial<Survey> | undefined> {
   try {
     const deployed = await get<Deployed>(

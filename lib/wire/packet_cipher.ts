@@ -45,7 +45,7 @@ export interface Aes192Gcm {
 }
 
 /**
- * Encrypts `plaintext` into `target` at `offset`, in version 1 of the format. Only old agents send version 0.
+ * Encrypts `plaintext` into `target` at `offset`, in version 1 of the format. Only old HashiCorp agents send version 0.
  *
  * @param key 16, 24 or 32 bytes.
  * @param nonce 12 bytes, never used before with this key.

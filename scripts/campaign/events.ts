@@ -4,7 +4,7 @@
  * ```
  * deno run -A scripts/campaign/events.ts --seeds 10000      random runs; exit code 1 after a breach
  * deno run -A scripts/campaign/events.ts --seed 17          tells the story of one run
- * deno run -A scripts/campaign/events.ts --older            the same runs with the rules of HashiCorp's agents
+ * deno run -A scripts/campaign/events.ts --standard            the same runs with the rules of HashiCorp's agents
  * ```
  */
 import { parseArgs } from "node:util";
@@ -18,7 +18,7 @@ const { values } = parseArgs({
     seeds: { type: "string", default: "1000" },
     first: { type: "string", default: "1" },
     seed: { type: "string" },
-    older: { type: "boolean", default: false },
+    standard: { type: "boolean", default: false },
   },
 });
 const first = Number(values.seed ?? values.first);
@@ -29,7 +29,7 @@ let deliveries = 0;
 let reported = 0;
 let relayed = 0;
 for (let seed = first; seed < first + seeds; seed++) {
-  const result = runEvents(seed, values.older);
+  const result = runEvents(seed, values.standard);
   const { breaches } = result;
   deliveries += result.deliveries;
   relayed += result.relayed;

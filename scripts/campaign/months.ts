@@ -11,25 +11,26 @@
  * The exit code is 1 if a host installed an unwanted version, if a refusal does not say how to continue, or if a command
  * worked only in the last release.
  */
+import { parseArgs } from "node:util";
 import { Month, type MonthResult } from "../../tests/lab/rollouts/months/month.ts";
 import { obstacleLines, summaryOf, violationsOf } from "../../tests/lab/rollouts/months/tally.ts";
 import { loadOldExecutable } from "../../tests/lab/rollouts/world/old_executable.ts";
-import { RELEASED_COMMIT } from "../check/released.ts";
-import { parseOptions } from "../support/arguments.ts";
 
 async function main(): Promise<boolean> {
-  const options = parseOptions(Deno.args, [
-    "--from SEED",
-    "--months COUNT",
-    "--keep COUNT",
-    "--compare",
-    "--verbose",
-  ]);
-  const [from = 1, count = 40, versionsKept] = ["--from", "--months", "--keep"].map((name) =>
-    options.get(name)?.map(Number).at(-1)
+  const { values } = parseArgs({
+    options: {
+      from: { type: "string" },
+      months: { type: "string" },
+      keep: { type: "string" },
+      compare: { type: "boolean" },
+      verbose: { type: "boolean" },
+    },
+  });
+  const [from = 1, count = 40, versionsKept] = [values.from, values.months, values.keep].map((text) =>
+    text === undefined ? undefined : Number(text)
   );
-  const log = options.has("--verbose") ? console.log : undefined;
-  const executable = options.has("--compare") ? await loadOldExecutable(RELEASED_COMMIT) : undefined;
+  const log = values.verbose ? console.log : undefined;
+  const executable = values.compare ? await loadOldExecutable() : undefined;
   const ours: MonthResult[] = [];
   const released: MonthResult[] = [];
   for (let seed = from; seed < from + count; seed++) {

@@ -7,20 +7,25 @@
  * deno task soak [--minutes 10] [--warm-up 3]
  * ```
  */
+import { parseArgs } from "node:util";
 import { OURS, THEIRS } from "../../tests/lab/binaries.ts";
 import { type AgentTrend, SIZE, soak, type SoakReport } from "../../tests/lab/faults/soak.ts";
-import { parseOptions } from "../support/arguments.ts";
 import { markdownTable, quantile } from "../measure/tables.ts";
 import { withCluster } from "../../tests/lab/faults/fault_cluster.ts";
 
 const SEED = 6;
 const MINUTE_MS = 60_000;
-const options = parseOptions(Deno.args, ["--minutes N", "--warm-up N"]);
+const { values } = parseArgs({
+  options: {
+    minutes: { type: "string" },
+    "warm-up": { type: "string" },
+  },
+});
 
 /** The value of an option in minutes, or its default. */
-function minutesOf(name: string, otherwise: number): number {
-  const minutes = Number(options.get(name)?.at(-1) ?? otherwise);
-  if (!(minutes > 0)) throw new Error(`${name} needs a number of minutes above 0`);
+function minutesOf(name: keyof typeof values, otherwise: number): number {
+  const minutes = Number(values[name] ?? otherwise);
+  if (!(minutes > 0)) throw new Error(`--${name} needs a number of minutes above 0`);
   return minutes;
 }
 
@@ -61,8 +66,8 @@ function render({ events, queries, acks, deaths, failureReports, leaves, trends 
 if (OURS === undefined || THEIRS === undefined) {
   throw new Error("SERF_BINARY and HASHICORP_SERF must name executables");
 }
-const durationMs = minutesOf("--minutes", 10) * MINUTE_MS;
-const warmUpMs = Math.min(minutesOf("--warm-up", 3) * MINUTE_MS, durationMs / 2);
+const durationMs = minutesOf("minutes", 10) * MINUTE_MS;
+const warmUpMs = Math.min(minutesOf("warm-up", 3) * MINUTE_MS, durationMs / 2);
 await withCluster(SEED, async (cluster) => {
   await cluster.start();
   await cluster.agree();

@@ -16,7 +16,18 @@ const ENGINE = ["base", "wire", "report", "coordinate", "memberlist", "serf"];
 /** These layers use no promises, and reach the operating system only through ports. */
 const SYNCHRONOUS = [...ENGINE, "sim", "doctor", "history"];
 /** The agent, and the layers of its parts. */
-const AGENT = ["support", "checks", "handlers", "transfer", "deploy", "doctor", "history", "agent"];
+const AGENT = [
+  "support",
+  "checks",
+  "handlers",
+  "transfer",
+  "peers",
+  "retained",
+  "deploy",
+  "doctor",
+  "history",
+  "agent",
+];
 
 /** The layers that each layer may import, besides itself. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
@@ -36,11 +47,13 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   checks: [...ENGINE, "support"],
   handlers: [...ENGINE, "support"],
   transfer: [...ENGINE, "support"],
-  deploy: [...ENGINE, "support", "checks", "handlers", "transfer"],
+  peers: [...ENGINE, "support"],
+  retained: [...ENGINE, "support", "peers"],
+  deploy: [...ENGINE, "support", "checks", "handlers", "transfer", "peers", "retained"],
   agent: [...ENGINE, "access", ...AGENT],
   rpc: [...ENGINE, "access", ...AGENT],
   http: ["base", "wire", "report", "coordinate", "serf", "dns", "access", ...AGENT, "rpc"],
-  library: [...ENGINE, ...AGENT, "rpc"],
+  library: [...ENGINE, ...AGENT.filter((layer) => layer !== "deploy"), "rpc"],
   testing: [...SYNCHRONOUS, ...AGENT, "library"],
   daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
   app: ["base", "access", "support"],
@@ -50,7 +63,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 
 /** These files must not reach any of the {@linkcode FEATURES}, even through other files. */
 const FEATURE_FREE = /^lib\/(?:wire|memberlist|serf|handlers)\//;
-const FEATURES = /^lib\/(?:doctor|history|deploy|transfer|app)\//;
+const FEATURES = /^lib\/(?:doctor|history|deploy|peers|retained|transfer|app)\//;
 /** The session must not import a feature itself. Handlers keep their state in its attachment. */
 const RPC_SESSION = "lib/rpc/rpc_session.ts";
 
@@ -67,7 +80,10 @@ const ORDER_IN_LAYER: Readonly<Record<string, readonly string[]>> = {
     "formulas.ts", "counters.ts", "state", "options.ts", "messages", "delegate.ts", "engine.ts", "network", "ping",
     "membership", "gossip", "detector", "push_pull", "repair", "diagnosis", "inbound", "memberlist.ts",
   ],
-  deploy: ["model", "peers", "retained", "records", "leases", "file_sets", "host", "rollback", "leader", "status", "deployments.ts"],
+  deploy: [
+    "model", "peers", "records", "leases", "file_sets", "host", "rollback", "fleet", "file_choice", "rollback_plan",
+    "leader", "status", "deployments.ts",
+  ],
 };
 
 /** The only file of `lib/platform` that the layers above the core may import. */

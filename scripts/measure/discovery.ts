@@ -3,9 +3,9 @@
  *
  *     deno run -A scripts/measure/discovery.ts [--consul PATH] [--trials 20]
  */
+import { parseArgs } from "node:util";
 import { measuredSerf } from "./measured_serf.ts";
 import { CAN_MAKE_NETWORKS, NetworkLab } from "../../tests/lab/network/network_lab.ts";
-import { parseOptions } from "../support/arguments.ts";
 import { answersWithHalfDown, queriesPerSecond, timeToOmit } from "./discovery/cases.ts";
 import { CLUSTER_SIZE, consul, DnsCluster, serf } from "./discovery/dns_cluster.ts";
 import { timeToSpread } from "./discovery/simulated.ts";
@@ -15,11 +15,16 @@ import { count, markdownTable, median } from "./tables.ts";
 /** Consul takes so long to handle each member failure that more trials would not fit into five minutes. */
 const CONSUL_TRIALS_MAX = 7;
 
-const options = parseOptions(Deno.args, ["--consul PATH", "--trials N"]);
-const trials = Number(options.get("--trials")?.[0] ?? 20);
+const { values } = parseArgs({
+  options: {
+    consul: { type: "string" },
+    trials: { type: "string" },
+  },
+});
+const trials = Number(values.trials ?? 20);
 const products = [
   serf(measuredSerf(ROOT)),
-  ...(options.get("--consul") ?? []).slice(0, 1).map(consul),
+  ...values.consul === undefined ? [] : [consul(values.consul)],
 ];
 if (!Number.isInteger(trials) || trials < 1) throw new RangeError("--trials needs a whole number above 0");
 if (!CAN_MAKE_NETWORKS) throw new Error("this needs root, and /dev/net/tun");

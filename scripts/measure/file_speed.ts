@@ -4,9 +4,10 @@
  * up to 1 000 simulated hosts.
  */
 import { resolve } from "node:path";
+import { parseArgs } from "node:util";
 import { existing } from "../../tests/lab/binaries.ts";
 import { spread } from "../../tests/lab/transfer/swarm.ts";
-import { parseNames, parseOptions } from "../support/arguments.ts";
+import { parseNames } from "../support/arguments.ts";
 import { measureHosts } from "./file_speed/hosts.ts";
 import { measuredSerf } from "./measured_serf.ts";
 import { ROOT } from "../support/root.ts";
@@ -34,15 +35,22 @@ async function runIsolated(): Promise<number> {
 }
 
 async function main(): Promise<number> {
-  const options = parseOptions(Deno.args, ["--only PART,...", "--rounds N", "--against PATH", "--isolated"]);
-  const parts = parseNames(options.get("--only")?.at(-1), ["hosts", "simulated"], "part") ?? ["hosts"];
-  const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
+  const { values } = parseArgs({
+    options: {
+      only: { type: "string" },
+      rounds: { type: "string" },
+      against: { type: "string" },
+      isolated: { type: "boolean" },
+    },
+  });
+  const parts = parseNames(values.only, ["hosts", "simulated"], "part") ?? ["hosts"];
+  const rounds = Number(values.rounds ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
   if (parts.includes("hosts")) {
     const binary = measuredSerf(ROOT);
-    const other = options.get("--against")?.at(-1);
+    const other = values.against;
     if (other !== undefined && existing(other) === undefined) throw new Error(`${other} is missing`);
-    if (!options.has("--isolated")) return await runIsolated();
+    if (!values.isolated) return await runIsolated();
     console.log(await measureHosts(resolve(binary), other && resolve(other), rounds));
   }
   if (parts.includes("simulated")) console.log(await simulate());

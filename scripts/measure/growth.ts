@@ -9,8 +9,8 @@
  * `--collect` adds the results to a file, so that sizes can be measured one at a time. `--svg` draws the picture
  * docs/growth.svg. It needs the results of two or more sizes.
  */
+import { parseArgs } from "node:util";
 import { measuredSerf } from "./measured_serf.ts";
-import { parseOptions } from "../support/arguments.ts";
 import { findProgram } from "./bench/options.ts";
 import { peerSide } from "./bench/subjects.ts";
 import { type Measured, type MeasuredPoint, renderGrowth } from "./growth/figures.ts";
@@ -33,23 +33,24 @@ async function measureSize(sides: readonly Side[], members: number): Promise<Mea
   }
 }
 
-const options = parseOptions(Deno.args, [
-  "--against PATH|NAME",
-  "--sizes N,...",
-  "--collect FILE",
-  "--svg FILE",
-]);
-const valueOf = (name: string) => options.get(name)?.at(-1);
-const peer = findProgram(valueOf("--against") ?? "/usr/bin/serf", Deno.env.get("PATH") ?? "");
+const { values } = parseArgs({
+  options: {
+    against: { type: "string" },
+    sizes: { type: "string" },
+    collect: { type: "string" },
+    svg: { type: "string" },
+  },
+});
+const peer = findProgram(values.against ?? "/usr/bin/serf", Deno.env.get("PATH") ?? "");
 const sides: Side[] = [{ role: "ours", binary: measuredSerf(ROOT), isHashicorp: false, network: "127.0.60" }];
 if (peer !== undefined) sides.push(await peerSide(peer));
-const collected = valueOf("--collect");
+const collected = values.collect;
 const points = new Map<number, MeasuredPoint>();
 if (collected !== undefined) {
   const kept = JSON.parse(await Deno.readTextFile(collected).catch(() => "[]")) as MeasuredPoint[];
   for (const point of kept) points.set(point.members, point);
 }
-const sizes = valueOf("--sizes") ?? "10,100,1000,10000";
+const sizes = values.sizes ?? "10,100,1000,10000";
 for (const members of sizes.split(",").filter((size) => size !== "").map(Number)) {
   const point = await measureSize(sides, members);
   console.error(JSON.stringify(point));
@@ -57,6 +58,6 @@ for (const members of sizes.split(",").filter((size) => size !== "").map(Number)
 }
 const all = [...points.values()].sort((a, b) => a.members - b.members);
 if (collected !== undefined) await Deno.writeTextFile(collected, JSON.stringify(all, undefined, 2));
-const svg = valueOf("--svg");
+const svg = values.svg;
 if (svg !== undefined && all.length > 1) await Deno.writeTextFile(svg, renderGrowthSvg(all));
 console.log(renderGrowth(all));

@@ -10,9 +10,10 @@
  * names the executable to compare with, which defaults to the latest release.
  */
 import { resolve } from "node:path";
+import { parseArgs } from "node:util";
 import { measuredSerf } from "./measured_serf.ts";
 import { existing } from "../../tests/lab/binaries.ts";
-import { parseNames, parseOptions } from "../support/arguments.ts";
+import { parseNames } from "../support/arguments.ts";
 import { releasedSerf } from "../check/released.ts";
 import { ANSIBLE_PLAYBOOK, SSHD } from "./rollout_speed/ansible.ts";
 import type { Comparison } from "./rollout_speed/comparison.ts";
@@ -48,17 +49,19 @@ function need(path: string, advice: string): string {
 }
 
 async function main(): Promise<number> {
-  const options = parseOptions(Deno.args, [
-    "--only PART,...",
-    "--rounds N",
-    "--against PATH",
-    "--isolated",
-  ]);
-  const parts = parseNames(options.get("--only")?.at(-1), PART_NAMES, "part") ?? ["released", "ansible"];
-  const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
+  const { values } = parseArgs({
+    options: {
+      only: { type: "string" },
+      rounds: { type: "string" },
+      against: { type: "string" },
+      isolated: { type: "boolean" },
+    },
+  });
+  const parts = parseNames(values.only, PART_NAMES, "part") ?? ["released", "ansible"];
+  const rounds = Number(values.rounds ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
   const ours = measuredSerf(ROOT);
-  const other = options.get("--against")?.at(-1);
+  const other = values.against;
   const released = need(
     other === undefined ? releasedSerf() : resolve(other),
     "Correct --against, or build the releases with 'deno run -A scripts/check/released.ts'",
@@ -67,7 +70,7 @@ async function main(): Promise<number> {
     need(ANSIBLE_PLAYBOOK, "Install ansible-core");
     need(SSHD, "Install openssh-server");
   }
-  if (!options.has("--isolated")) return await runIsolated();
+  if (!values.isolated) return await runIsolated();
   const directory = await Deno.makeTempDir({ prefix: "serf-speed-" });
   const comparison: Comparison = { ours, released, rounds, directory, rows: [] };
   try {

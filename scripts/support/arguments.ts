@@ -1,24 +1,4 @@
-/**
- * Parses the arguments of a script.
- *
- * @param usage the known options, such as `--quick` and `--against NAME`.
- * @returns all values of each option that `args` contains. The value is "" for an option that takes none.
- * @throws {RangeError} for an unknown argument, or a missing value.
- */
-export function parseOptions(args: readonly string[], usage: readonly string[]): Map<string, string[]> {
-  const options = new Map<string, string[]>();
-  for (let i = 0; i < args.length; i++) {
-    const arg = args[i]!;
-    const next = args[i + 1];
-    if (arg === "--") continue;
-    const [, value] = usage.map((each) => each.split(" ")).find(([name]) => name === arg) ??
-      fail(`unknown argument ${arg}; known: ${usage.join(", ")}`);
-    const hasValue = value !== undefined && next !== undefined && !next.startsWith("-");
-    if (!hasValue && value !== undefined) fail(`${arg} needs a value`);
-    options.set(arg, [...options.get(arg) ?? [], hasValue ? args[++i]! : ""]);
-  }
-  return options;
-}
+/** Parses the values of the options that several scripts have. */
 
 /**
  * Parses a list of names, such as `a,b`.

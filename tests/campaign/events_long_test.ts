@@ -6,7 +6,7 @@ import { EventWorld } from "../lab/events/world.ts";
 
 for (const { name, breach, play } of CASES) {
   Deno.test(`events: with the rules of HashiCorp's agents, the checker finds "${breach}" when ${name}`, () => {
-    const world = new EventWorld({ seed: 1, size: 7, older: 7, isStrict: true });
+    const world = new EventWorld({ seed: 1, size: 7, standard: 7, isStrict: true });
     play(world);
     const kinds = new Set(world.settle().map(({ kind }) => kind));
     ok(kinds.has(breach), [...kinds].join());

@@ -15,9 +15,9 @@ for (const { name, play } of CASES) {
   });
 }
 
-for (const { name, older = 0, missed = 0, play } of EDGES) {
+for (const { name, standard = 0, missed = 0, play } of EDGES) {
   Deno.test(`events: nothing runs twice or is silently lost when ${name}`, () => {
-    const world = new EventWorld({ seed: 1, size: 5, older });
+    const world = new EventWorld({ seed: 1, size: 5, standard });
     const { nodes } = world.cluster;
     deploy(world, nodes[0]!, 2);
     play(world, nodes[4]!, nodes[0]!);

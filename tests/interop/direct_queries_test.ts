@@ -3,12 +3,12 @@ import { deepEqual, equal, match } from "../support/assert.ts";
 import { withPeers } from "../lab/agents.ts";
 import { testBoth } from "../lab/binaries.ts";
 import { Client } from "../../mod.ts";
-import { checkMarkBesideOlder } from "../support/mark_beside_older.ts";
+import { checkMarkBesideStandard } from "../support/mark_beside_standard.ts";
 import { testMixed } from "../support/mixed_cluster.ts";
 
 testBoth(
   "interop: members detect who supports direct queries via HashiCorp's agent, even after a downgrade and an upgrade",
-  (ours, theirs) => withPeers((start) => checkMarkBesideOlder(ours, theirs, start)),
+  (ours, theirs) => withPeers((start) => checkMarkBesideStandard(ours, theirs, start)),
 );
 
 testMixed(

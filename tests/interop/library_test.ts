@@ -1,6 +1,6 @@
 /** Programs with the library, beside our agents and HashiCorp's. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { besideOlderAgent, checkCalls } from "../support/library_beside_older.ts";
+import { besideStandardAgent, checkCalls } from "../support/library_beside_standard.ts";
 import {
   type AgentSpec,
   commandAt,
@@ -173,5 +173,5 @@ testBoth(
 
 testBoth(
   "requests and stats() work beside HashiCorp's agent",
-  (_, theirs) => besideOlderAgent(theirs, checkCalls),
+  (_, theirs) => besideStandardAgent(theirs, checkCalls),
 );

@@ -68,12 +68,12 @@ async function testRequests(a, b) {
   deepEqual([(await a.request("b", "slow", "", PATIENT)).text, runs], ["1", 1]);
 }
 
-async function testOlderAgent() {
+async function testStandardAgent() {
   const cluster = await open("newer", isMember ? 6 : 5, { join: [`${network}.5`] });
-  await until(async () => (await cluster.members()).some(({ name }) => name === "older"));
-  equal((await cluster.request("older", "echo", "x", PATIENT)).text, "x\n");
-  await failsWith(cluster.request("older", "echo", new Uint8Array(2_000)), "SERF_TOO_LARGE");
-  await failsWith(cluster.request("older", "other", "", { timeoutMs: 100 }), "SERF_TIMEOUT");
+  await until(async () => (await cluster.members()).some(({ name }) => name === "standard"));
+  equal((await cluster.request("standard", "echo", "x", PATIENT)).text, "x\n");
+  await failsWith(cluster.request("standard", "echo", new Uint8Array(2_000)), "SERF_TOO_LARGE");
+  await failsWith(cluster.request("standard", "other", "", { timeoutMs: 100 }), "SERF_TIMEOUT");
   cluster.close();
 }
 
@@ -182,7 +182,7 @@ for (const each of [a, b]) {
   each.answer("echo", ({ from, text }) => `${from}${text}`);
   await until(async () => (await each.stats()).members.alive === 2);
 }
-const calls = [testRequests, testDecline, testMessages, testSignals, testStats, testOlderAgent];
+const calls = [testRequests, testDecline, testMessages, testSignals, testStats, testStandardAgent];
 for (const test of part === "bursts" ? [testBursts] : [...calls, testLastMessage, testPause, testDispose]) {
   console.log(test.name);
   await test(a, b);

@@ -1,10 +1,9 @@
 /** A script for `serf rollout` gets the same results with each mix of client, leader and target. */
-import { undone } from "../interop/parity/differences.ts";
 import { runCommand } from "../lab/agents.ts";
 import { deepEqual } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
-import { allPrint } from "./deploy_hosts.ts";
-import { testDeployingReleases } from "./released.ts";
+import { allPrint } from "../support/deploy_hosts.ts";
+import { testReleased } from "./released.ts";
 
 const HANDLER = 'read -r version; echo unpacking; echo "$version" | tee installed; test "$version" != bad';
 const CONFIG = {
@@ -12,7 +11,7 @@ const CONFIG = {
   event_handlers: [{ command: HANDLER, events: ["user:deploy"], retained: true }],
 };
 
-/** The arguments of rollouts, and the exit codes of the released versions. */
+/** The arguments of rollouts, and the exit codes of the released version. */
 type Script = readonly (readonly [args: string, code: number])[];
 
 const ALL_ALIVE: Script = [
@@ -30,16 +29,6 @@ const ALL_ALIVE: Script = [
 ];
 const TARGET_DOWN: Script = [["-dry-run deploy v4", 2], ["-retain deploy v4", 2]];
 
-/** Errors are not stable output (see interfaces.md), and version 1.9.0 reworded these. */
-const REWORDED = [
-  [/Error planning the roll-out: /g, "Error planning the rollout: "],
-  [
-    /, and reload the agents after a change of their handlers/g,
-    ". If you changed the handlers, reload the agents",
-  ],
-  [/no member has the name /g, "there is no member named "],
-].map(([before, now]) => ["The message was reworded.", before, now]);
-
 interface Result {
   readonly args: string;
   readonly code: number;
@@ -56,7 +45,7 @@ async function play(client: string, leader: ServiceHost, script: Script): Promis
     ]);
     const output = args.includes("json")
       ? JSON.parse(stdout, (key, value) => key === "durationMs" ? typeof value : value)
-      : undone(stdout, REWORDED).replace(/[ \d]{3}\d s\b/g, "   N s");
+      : stdout.replace(/[ \d]{3}\d s\b/g, "   N s");
     results.push({ args, code, output });
   }
   return results;
@@ -92,7 +81,7 @@ function withFieldsOf(known: unknown, value: unknown): unknown {
   return Object.fromEntries(Object.keys(known).map((key) => [key, part(key)]));
 }
 
-testDeployingReleases(
+testReleased(
   "every mix of old and new client, leader and target gives the same output and exit code",
   async ({ ours, theirs }) => {
     const both = [theirs, ours];

@@ -1,18 +1,12 @@
-/** The program opens the files that the released versions have written, and reads its configuration. */
+/** The program opens the files that the released version has written, and reads its configuration. */
 import { deepEqual, ok } from "../support/assert.ts";
 import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
-import { releasedSources, RELEASES } from "../../scripts/check/released.ts";
+import { releasedSources } from "../../scripts/check/released.ts";
 import { KEY, OTHER_KEY } from "../interop/parity/command_lines.ts";
 import type { Programs } from "../interop/parity/differences.ts";
 import { testReleased } from "./released.ts";
 
-for (const [version, commit] of Object.entries(RELEASES)) {
-  testReleased(
-    `snapshot, keyring and tags file of ${version} survive SIGKILL, an upgrade and a downgrade`,
-    upgradeAndReturn,
-    commit,
-  );
-}
+testReleased("snapshot, keyring and tags file survive SIGKILL, an upgrade and a downgrade", upgradeAndReturn);
 
 function upgradeAndReturn({ ours, theirs }: Programs): Promise<void> {
   return withAgents(async (start) => {

@@ -2,9 +2,8 @@
 import { releasedSources } from "../../scripts/check/released.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, ok } from "../support/assert.ts";
-import { besideOlderAgent, checkCalls } from "../support/library_beside_older.ts";
 import { librarySurface } from "./library_surface.ts";
-import { testReleased, UNMARKED_COMMIT } from "./released.ts";
+import { testReleased } from "./released.ts";
 
 async function lostFacts(before: string, after: string, entries?: readonly string[]): Promise<string[]> {
   const kept = new Set(await librarySurface(after, entries));
@@ -51,9 +50,3 @@ testReleased("the library has the same exports, properties, parameters and resul
   ok(before.includes("mod.Member.emit(0): string"), before.join("\n"));
   deepEqual(before.filter((fact) => !after.has(fact)), []);
 });
-
-testReleased(
-  "requests and stats() work beside an agent of 1.1.0",
-  ({ theirs }) => besideOlderAgent(theirs, checkCalls),
-  UNMARKED_COMMIT,
-);

@@ -2,7 +2,7 @@
 import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { equal, match } from "../support/assert.ts";
 import type { ServiceHost } from "../support/service_hosts.ts";
-import { allAlive, allPrint, restart } from "./deploy_hosts.ts";
+import { allAlive, allPrint, restart } from "../support/deploy_hosts.ts";
 
 type Config = Record<string, unknown>;
 

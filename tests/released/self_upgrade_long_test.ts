@@ -1,68 +1,86 @@
-/** Rollouts that replace the agents themselves, and rollbacks on hosts of version 1.4.0. */
-import { runCommand } from "../lab/agents.ts";
-import { RELEASES } from "../../scripts/check/released.ts";
-import { deepEqual, equal, match } from "../support/assert.ts";
-import { withServiceHosts } from "../support/service_hosts.ts";
-import { allAlive, allPrint, catchingUp, restart, stayAt } from "./deploy_hosts.ts";
+/** A cluster of the released version with records, retained values and files replaces its own agents, and goes back. */
+import { deepEqual, equal } from "../support/assert.ts";
+import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
+import { allAlive, allPrint, stayAt } from "../support/deploy_hosts.ts";
 import { testReleased } from "./released.ts";
 import { deployments, replaceAll, upgrading } from "./self_upgrade.ts";
 
-testReleased(
-  "rollouts upgrade and downgrade a 1.4.0 cluster, and no deployment is lost or runs again",
-  ({ ours, theirs }) =>
-    withServiceHosts("127.187.0", async (add) => {
-      const hosts = ["a", "b", "c"].map(add);
-      for (const host of hosts) await host.boot(theirs, upgrading(host, catchingUp(host)));
-      await allAlive(hosts);
-      await hosts[1]!.run("event", "-retain", "motd", "hello");
-      await hosts[1]!.run("rollout", "-retain", "deploy", "v1");
-      await hosts[1]!.run("rollout", "-node=c", "deploy", "v2");
-      await allPrint(hosts, /^deploy +v2 +c .*\ndeploy +v1 +a, b .*Retained\n$/, "deployed");
-      await allPrint(hosts, /deploy[^]*motd/, "retained");
-      const before = await deployments(hosts[0]!);
-      const replace = async (binary: string, payload: string, ran: string) => {
-        await replaceAll(hosts, binary, payload);
-        await Promise.all([stayAt(hosts.slice(0, 2), `v1 ${ran}`), stayAt(hosts.slice(2), `v1 v2 ${ran}`)]);
-        for (const host of hosts) deepEqual(await deployments(host), before, `${payload}: ${host.name}`);
-      };
-      await replace(ours, "new", "new");
-      await replace(theirs, "old", "new old");
-      // This time, the leader is ahead of its targets.
-      await restart(hosts[0]!, ours, upgrading(hosts[0]!, catchingUp(hosts[0]!)));
-      await allAlive(hosts);
-      await replace(ours, "again", "new old again");
-    }),
-  RELEASES["1.4.0"],
-);
+/** A run of `deploy` leaves its payload and the content of its files, such as `v1:one`. */
+function configOf(host: ServiceHost): Record<string, unknown> {
+  const command = `echo "$(cat):$(cat "$SERF_FILES"/*)" >> ${host.directory}/ran`;
+  const deploy = { command, events: ["user:deploy"], retained: true, files: true };
+  return upgrading(host, { event_handlers: [deploy] });
+}
+
+/** The file is deleted afterwards, so that only the agents have it. */
+async function ship(leader: ServiceHost, flag: string, version: string, content: string): Promise<void> {
+  const path = `${leader.directory}/app`;
+  await Deno.writeTextFile(path, content);
+  await leader.run("rollout", flag, `-file=${path}`, "deploy", version);
+  await Deno.remove(path);
+}
+
+/** Starts a, b and c with the released version. They retain v2, and c is the canary of v3. */
+async function startCluster(add: (name: string) => ServiceHost, theirs: string): Promise<ServiceHost[]> {
+  const hosts = ["a", "b", "c"].map(add);
+  for (const host of hosts) await host.boot(theirs, configOf(host));
+  await allAlive(hosts);
+  await replaceAll(hosts, theirs, "old");
+  await hosts[1].run("event", "-retain", "motd", "hello");
+  await ship(hosts[1], "-retain", "v1", "one");
+  await ship(hosts[1], "-retain", "v2", "two");
+  await ship(hosts[1], "-node=c", "v3", "three");
+  await allPrint(hosts, /^deploy +v3\S* +c .*\ndeploy +v2\S* +a, b .*Retained\n$/, "deployed", "deploy");
+  await allPrint(hosts, /deploy[^]*motd/, "retained");
+  return hosts;
+}
+
+/** Checks the runs after those of {@linkcode startCluster}. */
+async function stayAfterStart([a, b, c]: ServiceHost[], ran: string): Promise<void> {
+  await Promise.all([
+    stayAt([a, b], `old v1:one v2:two ${ran}`),
+    stayAt([c], `old v1:one v2:two v3:three ${ran}`),
+  ]);
+}
+
+for (const [index, command] of (["rollout", "rollback"] as const).entries()) {
+  testReleased(
+    `a rollout upgrades the cluster, serf ${command} downgrades it, and nothing is lost or runs again`,
+    ({ ours, theirs }) =>
+      withServiceHosts(`127.187.${2 + index}`, async (add) => {
+        const hosts = await startCluster(add, theirs);
+        const before = await deployments(hosts[0]);
+        await replaceAll(hosts, ours, "new");
+        await stayAfterStart(hosts, "new");
+        for (const host of hosts) deepEqual(await deployments(host), before, host.name);
+        await replaceAll(hosts, theirs, "old", command);
+        await stayAfterStart(hosts, "new old");
+        for (const host of hosts) deepEqual(await deployments(host), before, host.name);
+
+        const late = add("d");
+        await late.boot(theirs, configOf(late));
+        equal(await late.reaches("v2:two"), "v2:two");
+        await hosts[0].run("rollout", "-node=d", "deploy", "v3");
+        await hosts[0].run("rollback", "deploy", "v1");
+        equal(await late.ran(), "v2:two v3:three v1:one");
+        await stayAfterStart(hosts, "new old v1:one");
+      }),
+  );
+}
 
 testReleased(
-  "serf rollback rolls back hosts that run 1.4.0, but cannot use a 1.4.0 agent as the leader",
+  "each version rolls back to the files that the other one has stored",
   ({ ours, theirs }) =>
-    withServiceHosts("127.187.1", async (add) => {
-      const hosts = ["leader", "canary", "other"].map(add);
-      const [leader, canary, other] = hosts;
-      const ran = () => Promise.all(hosts.map((host) => host.ran()));
-      for (const host of hosts) await host.boot(host === leader ? ours : theirs, catchingUp(host));
-      await allAlive(hosts);
-      await other.run("rollout", "-retain", "deploy", "v1");
-      await other.run("rollout", "-node=canary", "deploy", "v2");
-
-      const refused = await runCommand(ours, ["rollback", `-rpc-addr=${other.agent.rpc}`, "deploy"]);
-      equal(refused.code, 1);
-      match(refused.stdout + refused.stderr, /older than 1\.5\.0/);
-      deepEqual(await ran(), ["v1", "v1 v2", "v1"]);
-
-      await leader.run("rollback", "deploy");
-      deepEqual(await ran(), ["v1", "v1 v2 v1", "v1"]);
-
-      await leader.run("rollout", "-retain", "deploy", "v3");
-      await leader.run("rollback", "deploy");
-      await leader.run("rollback", "deploy");
-      await allPrint(hosts, /^v1\b/, "retained", "deploy");
-      await allPrint(hosts, /^deploy +v1 +canary, leader, other .*Retained\n$/, "deployed");
-      await restart(canary, theirs, catchingUp(canary));
-      await stayAt([leader, other], "v1 v3 v1");
-      equal(await canary.ran(), "v1 v2 v1 v3 v1");
+    withServiceHosts("127.187.4", async (add) => {
+      const hosts = await startCluster(add, theirs);
+      await replaceAll(hosts, ours, "new");
+      await ship(hosts[1], "-retain", "v4", "four");
+      await hosts[1].run("rollback", "deploy", "v2");
+      await ship(hosts[1], "-retain", "v5", "five");
+      await ship(hosts[1], "-retain", "v6", "six");
+      await replaceAll(hosts, theirs, "old");
+      await hosts[1].run("rollback", "deploy", "v5");
+      await stayAfterStart(hosts, "new v4:four v2:two v5:five v6:six old v5:five");
+      await allPrint(hosts, /^v5\b/, "retained", "deploy");
     }),
-  RELEASES["1.4.0"],
 );

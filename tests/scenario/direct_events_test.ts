@@ -1,4 +1,4 @@
-/** What events cost in a small cluster of modern members, and what faults do to them. See protocol.md D.14. */
+/** What events cost in a small cluster of extended members, and what faults do to them. See protocol.md D.14. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { encodeUserEvent } from "../../lib/serf/events/event_messages.ts";
 import type { EventLog } from "../../lib/serf/event_log/event_log.ts";

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "../support/assert.ts";
 import { encodeText } from "../../lib/base/byte_text.ts";
 import { ANY_HOST } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
-import { removeMark } from "../support/older_member.ts";
+import { removeMark } from "../support/standard_member.ts";
 import { ask, sendQuery } from "../support/simulated_queries.ts";
 
 function formed(seed: number, size = 7): SerfCluster {
@@ -106,7 +106,7 @@ Deno.test("direct query: once the target confirms receipt, retries omit the payl
   ok(bytes < 3 * payload.length, `${bytes} bytes`);
 });
 
-Deno.test("direct query: it is gossiped instead if a target is older or unknown, or if there are more than eight", () => {
+Deno.test("direct query: it is gossiped instead if a target is standard or unknown, or if there are more than eight", () => {
   const cluster = formed(7, 10);
   const asker = cluster.node(0);
   removeMark(cluster.node(9));
@@ -120,12 +120,12 @@ Deno.test("direct query: it is gossiped instead if a target is older or unknown,
   }
 });
 
-for (const target of ["a modern member", "an older member"]) {
+for (const target of ["an extended member", "a standard member"]) {
   Deno.test(`gossip: 50 queries a second for ${target} do not delay events`, () => {
     // Two of these queries fill a packet.
     const cluster = formed(8);
     const payload = new Uint8Array(450);
-    if (target === "an older member") removeMark(cluster.node(1));
+    if (target === "a standard member") removeMark(cluster.node(1));
     ok(cluster.settles());
     for (let i = 0; i < 250; i++) {
       sendQuery(cluster, cluster.node(0), { filterNodes: ["n1"] }, "load", payload);

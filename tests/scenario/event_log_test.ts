@@ -264,16 +264,17 @@ Deno.test("event log: after a torn write, the last event is missing from the jou
 
 Deno.test("event log: no event is lost or repeated when a member is downgraded and upgraded again", () => {
   const { files } = withDisks();
-  let isOlder = false;
+  let isStandard = false;
   const cluster = create(
     2,
     2,
-    (node) => isOlder ? { storage: files(node).storage, memberlist: { delegateProtocol: 2 } } : files(node),
+    (node) =>
+      isStandard ? { storage: files(node).storage, memberlist: { delegateProtocol: 2 } } : files(node),
   );
   const [a, b] = cluster.nodes;
-  const restart = (older: boolean, name: string) => {
+  const restart = (standard: boolean, name: string) => {
     b!.shutdown();
-    isOlder = older;
+    isStandard = standard;
     send(a!, name);
     cluster.runFor(2_000);
     b!.start();
@@ -392,15 +393,15 @@ Deno.test("event log: a replay includes an event with a low Lamport time that on
   deepEqual([heard(holder!), heard(replaying!)], [["low0"], ["low0"]]);
 });
 
-Deno.test("event log: a member that knew only older members skips nothing when it joins again after a partition", () => {
-  const isOlder = ({ name }: Node) => name === "n0";
-  const cluster = create(4, 2, (node) => isOlder(node) ? { memberlist: { delegateProtocol: 2 } } : {});
-  const [older, member, b, c] = cluster.nodes;
+Deno.test("event log: a member that knew only standard members skips nothing when it joins again after a partition", () => {
+  const isStandard = ({ name }: Node) => name === "n0";
+  const cluster = create(4, 2, (node) => isStandard(node) ? { memberlist: { delegateProtocol: 2 } } : {});
+  const [standard, member, b, c] = cluster.nodes;
   cluster.partition([[0, 2, 3], [1]]);
   cluster.runFor(60_000);
   for (const node of [b!, c!]) {
     node.start();
-    cluster.join(node, older!);
+    cluster.join(node, standard!);
   }
   cluster.runFor(3_000);
   cluster.join(c!, b!);
@@ -413,16 +414,16 @@ Deno.test("event log: a member that knew only older members skips nothing when i
   deepEqual(heard(member!), sent);
 });
 
-Deno.test("event log: a member that learns its cluster's ID late still gets an event from an older agent", () => {
+Deno.test("event log: a member that learns its cluster's ID late still gets an event from a standard agent", () => {
   const cluster = create(3, 1, ({ name }) => name === "n2" ? { memberlist: { delegateProtocol: 2 } } : {});
-  const [first, member, older] = cluster.nodes;
-  for (const node of [member!, older!]) {
+  const [first, member, standard] = cluster.nodes;
+  for (const node of [member!, standard!]) {
     node.start();
     node.life.serf.join([first!.address], true, () => {});
   }
   cluster.runFor(3_000);
   cluster.partition([[0, 2], [1]]);
-  const sent = send(older!, "e");
+  const sent = send(standard!, "e");
   cluster.runFor(2_000);
   const writer = new MsgpackWriter();
   const time = first!.life.userEvents[0]!.lTime;

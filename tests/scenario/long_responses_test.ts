@@ -4,7 +4,7 @@ import { attempt } from "../../lib/base/attempt.ts";
 import { LIBRARY_STREAMS_MAX } from "../../lib/base/transport_limits.ts";
 import { CutKind } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
-import { removeMark } from "../support/older_member.ts";
+import { removeMark } from "../support/standard_member.ts";
 import { ask, type QueryResult, sendQuery } from "../support/simulated_queries.ts";
 
 const TO_N1 = { filterNodes: ["n1"] };
@@ -86,7 +86,7 @@ Deno.test("long response: a querying member that does not read fills only its ow
   );
 });
 
-Deno.test("long response: an older member gets it without an announcement", () => {
+Deno.test("long response: a standard member gets it without an announcement", () => {
   const cluster = formed(6);
   const asker = cluster.node(0);
   removeMark(asker);

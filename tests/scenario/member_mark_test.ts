@@ -2,13 +2,13 @@
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { encodeTags } from "../../lib/serf/members/tags.ts";
 import type { SerfCluster } from "../../lib/sim/serf_cluster.ts";
-import { removeMark } from "../support/older_member.ts";
+import { removeMark } from "../support/standard_member.ts";
 import { formed } from "../support/simulated_queries.ts";
 
-/** For each running member: whether it takes the member `name` for modern. */
+/** For each running member: whether it takes the member `name` for extended. */
 function opinions(cluster: SerfCluster, name: string): boolean[] {
   ok(cluster.settles(() => cluster.membersConverged()));
-  return cluster.running.map(({ life }) => life.serf.member(name)!.isModern);
+  return cluster.running.map(({ life }) => life.serf.member(name)!.isExtended);
 }
 
 function tagsOf(bytes: number): Map<string, string> {

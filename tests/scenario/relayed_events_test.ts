@@ -73,7 +73,6 @@ Deno.test("relayed events: the route depends on the cluster's size and recent pa
 });
 
 const WITHOUT_RELAYS = {
-  "version 1.8.0": { options: { relaysEvents: false } },
   "no event log": { memberlist: { delegateProtocol: 2 } },
   "512 bytes of tags": { options: { tags: new Map([["a", "x".repeat(505)]]) } },
 };

@@ -1,15 +1,13 @@
-/** What operators do in the weeks after `serf app add`, on a host that got its application from version 1.7.0. */
+/** What operators do in the weeks after `serf app add`, on a host that got its application from an old release. */
 import { equal, match, notEqual, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { deploy, failure, installing, pack, ROLLOUT, ROOT, testHost, WEB, WORKER } from "./app_hosts.ts";
-import { INSTALL, packReleased } from "./service.ts";
+import { ADD, restoreApp } from "./stored_apps.ts";
 
-const ADD = "serf app add shop web=8080/ worker";
 const RUN = "serf app run shop";
 const RUNS = "systemctl show -P InvocationID shop-web shop-worker";
-const OLD_ENV = `# a comment\nA="it's\\nnew"\nB=two\n`;
 
 testHost(
   "an application stays manageable in daily use",
@@ -27,15 +25,8 @@ testHost(
 );
 
 async function upgrade(host: BootedDebian, shared: string): Promise<void> {
-  await packReleased("1.7.0", `${shared}/released.deb`);
-  await host.run(
-    `dpkg -i /shared/released.deb && serf init -access=group && systemctl restart serf && ${ADD}`,
-  );
-  await host.run(`printf %s ${quoted(OLD_ENV)} >/root/.env`);
-  await deploy(host, "v1", WEB + WORKER, "-file=.env");
+  await restoreApp(host, shared, "1.7.0");
   const before = await host.run(RUNS);
-  await host.run(INSTALL);
-  await host.untilSucceeds("serf services | xargs | grep -x 'shop-web 1 of 1 shop-worker 1 of 1'");
   await host.run(ADD);
   equal(await host.run(RUNS), before);
   equal(await host.run("systemctl show -P OOMPolicy shop-web shop-worker | xargs"), "continue continue\n");
@@ -46,9 +37,10 @@ async function variables(host: BootedDebian): Promise<void> {
   equal(await host.run("serf app env shop 2>/dev/null"), `A="it's\\nnew"\nB='two'\n`);
   match(
     await host.run("serf app env shop 2>&1 >/dev/null"),
-    /^Note: an older Serf release installed this version/,
+    /^Note: this version was built without a copy of its \.env/,
   );
 
+  await pack(host, { Procfile: WEB + WORKER, "index.html": "v1" });
   const { text } = codeBlocks(await readDocument("docs/reference/app-rules.md")).find(({ text }) =>
     text.includes("EDITOR")
   );

@@ -1,16 +1,16 @@
-/** `serf app env NAME KEY=VALUE`, on a host that got its application from version 1.9.1. */
+/** `serf app env NAME KEY=VALUE` on a booted host. */
 import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { deploy, failure, testHost, WEB } from "./app_hosts.ts";
-import { INSTALL, packReleased } from "./service.ts";
+import { INSTALL } from "./service.ts";
 
 const ENV = "serf app env shop";
 
 testHost(
   "app env changes an application's variables",
-  olderAgent,
+  firstVersion,
   manual,
   awkwardValues,
   mistakes,
@@ -20,18 +20,14 @@ testHost(
   alteredCopy,
 );
 
-async function olderAgent(host: BootedDebian, shared: string): Promise<void> {
-  await packReleased("1.9.1", `${shared}/released.deb`);
-  await host.run(`set -e; dpkg -i /shared/released.deb; serf init -access=group; systemctl restart serf
-    serf app add shop web=8080/; printf '# kept\\nOLD_TOKEN=1\\n' >/root/.env; dpkg -x /shared/ours.deb /root/new`);
+async function firstVersion(host: BootedDebian): Promise<void> {
+  await host.run(`set -e; ${INSTALL}; serf init -access=group; systemctl restart serf
+    serf app add shop web=8080/; printf '# kept\\nOLD_TOKEN=1\\n' >/root/.env`);
   match(
-    await failure(host, `/root/new/usr/bin/${ENV} A=1`),
+    await failure(host, `${ENV} A=1`),
     /^shop is not deployed .* first version: serf rollout .* -file=\.env shop VERSION\n$/,
   );
   await deploy(host, "v1", WEB, "-file=.env");
-  match(await failure(host, `/root/new/usr/bin/${ENV} A=1`), /^This agent is older than 1\.10\.0/);
-  await host.run(INSTALL);
-  await host.untilSucceeds("serf services | xargs | grep -x 'shop-web 1 of 1'");
 }
 
 async function manual(host: BootedDebian): Promise<void> {

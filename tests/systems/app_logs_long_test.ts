@@ -1,11 +1,11 @@
-/** `serf app logs -follow` and `serf app status` on two hosts. `web2` starts out with version 1.9.1. */
+/** `serf app logs -follow` and `serf app status` on two hosts. `web2` starts out with the released version. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { deploy, installing, startStrictAgent, WEB } from "./app_hosts.ts";
 import { INSTALL, packReleased, testServices } from "./service.ts";
 
 const ADD = "serf app add shop web=8080/ worker";
-const DOWNGRADE = "dpkg -i /shared/released.deb";
+const RELEASED = "dpkg -i /shared/released.deb";
 const PROCFILE = `${WEB}worker: seq -f "$(cat index.html)-%g" 1500; while sleep 0.5; do date +%s.%N; done\n`;
 const PLAIN_TABLE = /^APP .* HEALTH\n(shop +web\d +v\d +ok +\w+ +\w+\n){4}$/;
 
@@ -14,7 +14,7 @@ testServices(
   2,
   async (hosts, shared) => {
     const [web1, web2] = hosts;
-    await packReleased("1.9.1", `${shared}/released.deb`);
+    await packReleased(`${shared}/released.deb`);
     await web1.connect([web2]);
     for (const [index, host] of hosts.entries()) {
       await host.run(`hostname web${index + 1}`);
@@ -27,8 +27,8 @@ testServices(
       "systemd-run -u follow sh -c 'exec serf app logs -f -since=1h shop >/root/out 2>/root/err'",
     );
     await web1.untilSucceeds("grep v1-1500 /root/out");
-    await web2.run(`${DOWNGRADE} && echo ${secret} | serf init -join=- && systemctl restart serf && ${ADD}`);
-    for (const step of [mixedVersions, upgrade, crash, restarts, reboot, quietHost, downgrade]) {
+    await web2.run(`${RELEASED} && echo ${secret} | serf init -join=- && systemctl restart serf && ${ADD}`);
+    for (const step of [mixedVersions, upgrade, crash, restarts, reboot, quietHost]) {
       await step(
         web1,
         web2,
@@ -38,9 +38,8 @@ testServices(
 );
 
 async function mixedVersions(web1: BootedDebian, web2: BootedDebian): Promise<void> {
-  await web1.untilSucceeds("grep 'Cannot follow web2. Upgrade it' /root/err");
+  await web1.untilSucceeds("grep 'web2 worker .*v1-1500' /root/out");
   await web1.untilSucceeds("test $(serf app status | grep -c ' ok .* passing$') = 4");
-  match(await web1.run("serf app status -wide"), /web2 .* worker +passing +- +-\nTo see .* upgrade web2 /);
   match(await web1.run("serf app logs -since=1h shop web"), /web1 web +serf: starting[^]*web2 web +serf: st/);
   match(await web2.run("serf app logs -exclude=none -node=web1 shop web"), /web1 web +serf: starting v1/);
 }
@@ -48,9 +47,7 @@ async function mixedVersions(web1: BootedDebian, web2: BootedDebian): Promise<vo
 async function upgrade(web1: BootedDebian, web2: BootedDebian): Promise<void> {
   await web2.run(INSTALL);
   await web1.untilSucceeds("serf app status -wide | grep -E 'web2 .* worker +passing +[0-9]+[a-z]+ +0$'");
-  await web1.untilSucceeds("grep 'Lines from web2 arrive only every' /root/err");
   await web2.run(ADD);
-  await web1.untilSucceeds("tail -n 1 /root/err | grep 'Now following web2'");
   await deploy(web1, "v2", PROCFILE);
 }
 
@@ -112,12 +109,4 @@ async function quietHost(web1: BootedDebian, web2: BootedDebian): Promise<void> 
   await web2.run(`! ${log} | grep 'Script .*/logs' && ! serf doctor | grep shop-logs`);
   await web1.run("systemctl kill -s KILL follow");
   await web2.untilSucceeds("! pgrep -f '[j]ournalctl|app [c]all shop logs$'");
-}
-
-async function downgrade(web1: BootedDebian, web2: BootedDebian): Promise<void> {
-  await web2.run(DOWNGRADE);
-  await web1.untilSucceeds("serf app status -wide 2>&1 | grep 'upgrade web2'");
-  for (const host of [web1, web2]) {
-    match(await host.run("serf app logs -node=web2 shop web"), /serf: starting v2/);
-  }
 }

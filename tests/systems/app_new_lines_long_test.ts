@@ -1,23 +1,15 @@
-/** `serf app logs -since=2d` and `-f -n 0`, on a host with version 1.10.0 and after its upgrade. */
+/** `serf app logs -since=2d` and `-f -n 0`. */
 import { match } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
-import { deploy, ROOT, testHost, WEB } from "./app_hosts.ts";
-import { INSTALL, packReleased } from "./service.ts";
+import { addShop, deploy, ROOT, testHost, WEB } from "./app_hosts.ts";
 
-const LOGS = "/root/new/usr/bin/serf app logs shop";
+const LOGS = "serf app logs shop";
 const INPUT = `${ROOT}/data/lines`;
 
-testHost("app logs accepts days, and can follow only new lines", olderHost, readLogs, upgrade, readLogs);
+testHost("app logs accepts days, and can follow only new lines", addShop, firstVersion, readLogs);
 
-async function olderHost(host: BootedDebian, shared: string): Promise<void> {
-  await packReleased("1.10.0", `${shared}/released.deb`);
-  await host.run(`set -e; dpkg -i /shared/released.deb; serf init -access=group; systemctl restart serf
-    serf app add shop web=8080/ worker; dpkg -x /shared/ours.deb /root/new`);
+async function firstVersion(host: BootedDebian): Promise<void> {
   await deploy(host, "v1", `${WEB}worker: touch ${INPUT}; tail -f ${INPUT}\n`);
-}
-
-async function upgrade(host: BootedDebian): Promise<void> {
-  await host.run(INSTALL);
 }
 
 async function readLogs(host: BootedDebian): Promise<void> {

@@ -102,7 +102,7 @@ async function killedProcesses(host: BootedDebian): Promise<void> {
   );
   match(await host.run("serf app logs shop worker"), /serf: killed, because it has not stopped in time/);
 
-  // As in version 1.6.0, all processes get the signal.
+  // Without `ExecStop`, all processes get the signal.
   await host.run(`${edit("ExecStop=")}; rm ${ROOT}/data/trapped`);
   match(
     await deploy(host, "plain", WEB),

@@ -1,6 +1,5 @@
 /** docs/several-clusters.md on booted hosts, and these clusters after an upgrade, a reboot and a removal. */
 import { RELEASE } from "../../lib/version.ts";
-import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";
 import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
@@ -26,7 +25,6 @@ testServices(
   async (hosts, shared) => {
     const [lb, web1, cache1] = hosts as [BootedDebian, BootedDebian, BootedDebian];
     await packOurs(`${RELEASE}+next`, `${shared}/next.deb`);
-    await Deno.copyFile(releasedSerf(RELEASES["1.4.0"]), `${shared}/released`);
     await lb.connect([web1, cache1]);
     for (const [index, host] of hosts.entries()) {
       const name = NAMES[index];
@@ -56,7 +54,6 @@ async function warnsAndRefuses(host: BootedDebian): Promise<void> {
     /^Warning: The default cluster's agent is running as the same user and has no key.* systemctl disable --now serf$/m,
   );
   await fails(host, "serf init -cluster=b -port=8000", /^Port 8000 is already in use by the cluster 'a'/);
-  await fails(host, `echo ${quoted(output)} | /shared/released init -dir=/root/d -join=-`, /later version/);
 
   // This cluster has no tokens, and yet commands find it.
   await host.run("systemctl start serf@a");

@@ -13,7 +13,7 @@ testServices(
   1,
   async ([host], shared) => {
     const debian = host!;
-    await packReleased("1.3.0", `${shared}/released.deb`);
+    await packReleased(`${shared}/released.deb`);
     await debian.run(`set -e
     echo 127.0.1.1 $(hostname) >>/etc/hosts
     dpkg -i /shared/released.deb

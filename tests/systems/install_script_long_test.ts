@@ -1,10 +1,10 @@
 /** The `install.sh` of a release in booted hosts, each of which serves the release on its loopback address. */
 import { OURS, STATIC } from "../lab/binaries.ts";
-import { RELEASE } from "../../lib/version.ts";
+import { OLDEST_SUPPORTED, RELEASE } from "../../lib/version.ts";
 import { installScript } from "../../scripts/build/install_script.ts";
 import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../scripts/build/release_archive.ts";
 import { installedGlibc, packStatic } from "../../scripts/build/static_archive.ts";
-import { releasedSerf, releasedSources, RELEASES } from "../../scripts/check/released.ts";
+import { releasedSerf, releasedSources } from "../../scripts/check/released.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 import { equal, match, notEqual, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
@@ -182,17 +182,17 @@ async function checkUpgrade(host: BootedDebian, flags = ""): Promise<void> {
 }
 
 async function upgradesPackage(host: BootedDebian, shared: string): Promise<void> {
-  await packReleased("1.4.0", `${shared}/released.deb`);
-  await host.run("dpkg -i /shared/released.deb && serf status | grep -F 1.4.0");
+  await packReleased(`${shared}/released.deb`);
+  await host.run(`dpkg -i /shared/released.deb && serf status | grep -F ${OLDEST_SUPPORTED}`);
   await checkUpgrade(host);
   await host.untilSucceeds("serf members -status=alive | grep ^one");
   await host.run("dpkg --purge serf; rm -r /etc/serf");
 }
 
 async function upgradesInPlace(host: BootedDebian, shared: string): Promise<void> {
-  await Deno.copyFile(releasedSerf(RELEASES["1.4.0"]), `${shared}/released`);
+  await Deno.copyFile(releasedSerf(), `${shared}/released`);
   await Deno.copyFile(
-    `${releasedSources(RELEASES["1.4.0"])}/packaging/serf.service`,
+    `${releasedSources()}/packaging/serf.service`,
     `${shared}/serf.service`,
   );
   await host.run(`set -e; cp /shared/released /usr/local/bin/serf; cp /shared/serf.service /etc/systemd/system

@@ -12,8 +12,10 @@ testServices(
   "the package sets up the agent's user, and leaves other programs' files and ports alone",
   1,
   async ([host], shared, test) => {
-    await packReleased("1.5.0", `${shared}/released.deb`);
+    await packReleased(`${shared}/released.deb`);
     await host!.run("echo 127.0.1.1 $(hostname) >>/etc/hosts; dpkg -i /shared/released.deb");
+    // An upgrade finds the user as an old package created it.
+    await host!.run("systemctl stop serf && usermod -d /nonexistent _serf && systemctl start serf");
     await test.step("handlers have a home directory after an upgrade", () => hasHome(host!));
     await test.step("an upgrade validates the configuration as the unit's user", () =>
       validatesAsUser(host!));

@@ -1,12 +1,12 @@
 /** A booted Debian in which a test can install the Debian package. */
-import { existing, OURS, THEIRS } from "../lab/binaries.ts";
+import { OURS, THEIRS } from "../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { packDebian } from "../../scripts/build/debian_package.ts";
 import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
-import { releasedSerf, releasedSources, RELEASES } from "../../scripts/check/released.ts";
+import { releasedSerf, releasedSources } from "../../scripts/check/released.ts";
 import { ROOT } from "../../scripts/support/root.ts";
-import { RELEASE } from "../../lib/version.ts";
+import { OLDEST_SUPPORTED, RELEASE } from "../../lib/version.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";
 export const INSTALL =
@@ -57,15 +57,13 @@ export async function packOurs(version: string, path: string): Promise<void> {
   await Deno.writeFile(path, await packDebian(ROOT, version, TARGET, files, "none"));
 }
 
-/** Makes the package of a release with that release's own scripts. */
-export async function packReleased(version: keyof typeof RELEASES, path: string): Promise<void> {
-  const root = releasedSources(RELEASES[version]);
-  // Up to version 1.5.0, the scripts had no folders.
-  const scripts = `${root}/scripts${existing(`${root}/scripts/build/debian_package.ts`) ? "/build" : ""}`;
-  const { packDebian } = await import(`file://${scripts}/debian_package.ts`);
-  const { readReleaseFiles } = await import(`file://${scripts}/release_archive.ts`);
-  const files = await readReleaseFiles(root, TARGET, releasedSerf(RELEASES[version]));
-  await Deno.writeFile(path, await packDebian(root, version, TARGET, files, "none"));
+/** Makes the package of the released version with that version's own scripts. */
+export async function packReleased(path: string): Promise<void> {
+  const root = releasedSources();
+  const { packDebian } = await import(`file://${root}/scripts/build/debian_package.ts`);
+  const { readReleaseFiles } = await import(`file://${root}/scripts/build/release_archive.ts`);
+  const files = await readReleaseFiles(root, TARGET, releasedSerf());
+  await Deno.writeFile(path, await packDebian(root, OLDEST_SUPPORTED, TARGET, files, "none"));
 }
 
 /** Installs the package on a host that has only a public address. @returns the output of apt. */

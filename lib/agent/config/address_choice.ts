@@ -173,8 +173,7 @@ export async function chooseAdvertised(
 /**
  * Prevents a restarted agent from switching to a doubtful address while it still has its previous one:
  *
- * - An address with an interface label, such as `eth0:1`, may be a floating IP. Also, before version 1.8.0, this project
- *   preferred unlabeled addresses, and an upgrade should not change a member's address.
+ * - An address with an interface label, such as `eth0:1`, may be a floating IP.
  * - Other hosts usually cannot reach the address of a container bridge, such as `docker0`.
  *
  * @param chosen the result of {@linkcode chooseAdvertised}.

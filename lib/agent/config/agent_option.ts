@@ -44,7 +44,7 @@ export interface AgentOption {
   readonly secret?: true;
   /**
    * The version of HashiCorp's agent that introduced this option, or false if only this implementation has the option.
-   * Older options use {@linkcode OLDEST_HASHICORP_VERSION}. `serf validate -rollback` relies on this field.
+   * Earlier options use {@linkcode OLDEST_HASHICORP_VERSION}. `serf validate -rollback` relies on this field.
    */
   readonly since: string | false;
   /**

@@ -6,7 +6,8 @@ import { repair } from "../../base/schema.ts";
 import { type AgentReport, REPORT } from "../../report/report.ts";
 import { hasJustPassed, type ServiceCheck } from "../../report/service_checks.ts";
 import { ANSWER_BYTES_MAX, ASK_BYTES_MAX } from "../../memberlist/messages/messages.ts";
-import { decodeText, encodeText } from "../../wire/text.ts";
+import { decodeJson } from "../../wire/json.ts";
+import { encodeText } from "../../wire/text.ts";
 
 /**
  * Maximum number of health checks in an encoded report. Even in the worst case, the checks take up less than half the
@@ -25,7 +26,7 @@ export function encodeRequest(check: readonly string[]): Uint8Array {
 
 /** Returns the members that this agent is asked to test, or an empty list if the request is invalid. */
 export function decodeRequest(bytes: Uint8Array): readonly string[] {
-  const request = parseJson(bytes) as { check?: unknown } | null | undefined;
+  const request = decodeJson(bytes) as { check?: unknown } | null | undefined;
   const names = request?.check;
   return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
 }
@@ -90,16 +91,6 @@ function encodeWithin(report: AgentReport): Uint8Array {
  * @returns undefined if the bytes are not JSON.
  */
 export function decodeReport(bytes: Uint8Array): AgentReport | undefined {
-  const value = parseJson(bytes);
+  const value = decodeJson(bytes);
   return value === undefined ? undefined : repair(REPORT, value);
-}
-
-/** Parses the bytes as JSON. Returns undefined if they are invalid. */
-export function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(decodeText(bytes, 0, bytes.length));
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
 }

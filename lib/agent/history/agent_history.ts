@@ -19,10 +19,10 @@ import type { VanishedService } from "../../report/setup_report.ts";
 import { durationText } from "../../base/human_text.ts";
 import type { SkipCause } from "../../serf/event_log/event_log.ts";
 import type { SerfEvent } from "../../serf/events.ts";
+import { decodeJson } from "../../wire/json.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
 import type { DiskWatch } from "../../support/disk_watch.ts";
 import { ownerAdvice } from "../../support/storage_advice.ts";
-import { parseJson } from "../diagnosis/report_exchange.ts";
 import {
   encodeHistoryPart,
   type HistoryPart,
@@ -238,7 +238,7 @@ export class AgentHistory {
    * @returns undefined for any other kind of request.
    */
   answer(request: Uint8Array): Uint8Array | undefined {
-    const period = historyPeriodOf(parseJson(request));
+    const period = historyPeriodOf(decodeJson(request));
     return period && encodeHistoryPart(this.partOf(period));
   }
 

@@ -11,7 +11,7 @@ import { LEARNING_MS, type Witness } from "../../history/reports.ts";
 import type { ClusterHistory, Happenings, Incident } from "../../history/schema.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
-import { parseJson } from "../diagnosis/report_exchange.ts";
+import { decodeJson } from "../../wire/json.ts";
 import type { AgentHistory } from "./agent_history.ts";
 import { encodeHistoryRequest, type HistoryPeriod, witnessOf } from "./history_exchange.ts";
 
@@ -116,7 +116,7 @@ function ask(
   const askedMs = clock.wallMs();
   return new Promise((resolve) =>
     serf.ask(name, encodeHistoryRequest(period), ANSWER_MS, (_, answer) => {
-      resolve(answer && witnessOf(name, parseJson(answer), askedMs, clock.wallMs()));
+      resolve(answer && witnessOf(name, decodeJson(answer), askedMs, clock.wallMs()));
     })
   );
 }

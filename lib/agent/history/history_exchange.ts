@@ -85,7 +85,7 @@ function bytesOf(entry: Entry): number {
  * @param answer the parsed JSON reply.
  * @param askedMs when the request was sent, according to this host's clock.
  * @param answeredMs when the reply arrived, according to the same clock.
- * @returns undefined if the reply is not a history. Older versions reply with their report instead.
+ * @returns undefined if the reply is not a history.
  */
 export function witnessOf(
   name: string,

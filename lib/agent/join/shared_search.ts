@@ -6,10 +6,10 @@ import type { Random } from "../../base/ports.ts";
 import { sampleInto } from "../../base/sampling.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
+import { decodeJson } from "../../wire/json.ts";
 import { encodeText } from "../../wire/text.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
 import { keyFingerprint } from "../diagnosis/key_fingerprint.ts";
-import { parseJson } from "../diagnosis/report_exchange.ts";
 import { isName } from "./join_loop.ts";
 
 /** Maximum number of random members that this agent asks to search on its behalf. */
@@ -59,7 +59,7 @@ export class SharedSearch {
     const own = this.#serf.memberlist.local.name;
     const others: string[] = [];
     const earlier = this.#serf.members()
-      .filter(({ name, status, isModern }) => name < own && status === MemberStatus.alive && isModern)
+      .filter(({ name, status, isExtended }) => name < own && status === MemberStatus.alive && isExtended)
       .map(({ name }) => name);
     if (earlier.length === 0) return new Set();
     // Prefer the member with the closest name, because hosts with similar names usually have the same configuration.
@@ -77,7 +77,7 @@ export class SharedSearch {
         name,
         question,
         ANSWER_MS,
-        (_, answer) => resolve(answer !== undefined && parseJson(answer) === true),
+        (_, answer) => resolve(answer !== undefined && decodeJson(answer) === true),
       );
     });
   }
@@ -88,7 +88,7 @@ export class SharedSearch {
  * @returns undefined for any other kind of request.
  */
 export function answerListQuestion(list: JoinList, request: Uint8Array): Uint8Array | undefined {
-  const asked = (parseJson(request) as { joins?: unknown } | null | undefined)?.joins;
+  const asked = (decodeJson(request) as { joins?: unknown } | null | undefined)?.joins;
   return asked === undefined
     ? undefined
     : encodeText(String(list.keepJoining && asked === fingerprintOf(list)));

@@ -8,7 +8,7 @@ import type { Deployed, Deployment, RunGroup } from "../../deploy/model/inventor
 import { type Condition, type ServiceState, stateOf } from "../../report/service_state.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { CommandFailure, orFail } from "../command.ts";
-import { orFailIfOlder } from "../newer_command.ts";
+import { orFailIfUnsupported } from "../supported_agent.ts";
 
 export interface AppHost {
   readonly member: string;
@@ -29,7 +29,7 @@ export async function askForApps(
   client: RpcClient,
   name: string,
 ): Promise<{ apps: AppState[]; deployed: Deployed }> {
-  const [deployed, found] = await orFailIfOlder(
+  const [deployed, found] = await orFailIfUnsupported(
     "Error querying agent",
     Promise.all([client.ask("deployed", { name, withHistory: false }), client.services("")]),
   );

@@ -1,6 +1,6 @@
 /** Finds out what an application's hosts run, for the commands that roll out the running version again. */
 import { listNames } from "../../base/human_text.ts";
-import { payloadOf } from "../../deploy/model/entry.ts";
+import { payloadOf } from "../../retained/entry.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
 import { identityKey, identityOf } from "../../deploy/model/version_identity.ts";

@@ -54,7 +54,7 @@ async function print({ platform }: CommandContext<Platform>, name: string): Prom
     if (bytes.length === 0) ui.err("Note: the running version has no environment variables\n");
     else if (!isAsSent) {
       ui.err(
-        "Note: an older Serf release installed this version, so the output has the original variables but no comments\n",
+        "Note: this version was built without a copy of its .env, so the output has the original variables but no comments\n",
       );
     }
     if (ui.isTerminal) ui.out(printableText(new TextDecoder().decode(bytes).replaceAll("\r\n", "\n")));

@@ -14,6 +14,7 @@ import { leadUploadedRollout, type Request } from "../deploy/lead_rollout.ts";
 import { readRequest } from "../deploy/option_flags.ts";
 import { printable } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
+import { requireSupportedAgent } from "../supported_agent.ts";
 import { askForIdleApp, groupsOf, payloadIn, versionsText } from "./current_runs.ts";
 import { withRestartHints } from "./restart_hints.ts";
 
@@ -35,6 +36,7 @@ export function rollOutChanges(
   const { ui } = context.platform;
   const { name } = app;
   return withClient(context, async (client) => {
+    await requireSupportedAgent(client, "Error querying agent");
     const run = await sharedRun(context, client, name);
     const base = {
       ...readRequest(context),
@@ -143,12 +145,7 @@ async function sentEnvFile(
       `${app.name} requires signatures. Edit and sign .env, then send it with ${BY_HAND} and -file=${SIGNATURE_FILE}`,
     );
   }
-  if (kept?.isUnchanged === undefined) {
-    throw new CommandFailure(
-      `This agent is older than 1.10.0, and could undo someone else's change. Upgrade and restart it, or use ${BY_HAND}`,
-    );
-  }
-  if (!kept.names.includes(ENV_FILE)) return NO_BYTES;
+  if (!kept?.names.includes(ENV_FILE)) return NO_BYTES;
   await upload(client, request, app.envFile);
   if ((await preview())?.isUnchanged) return app.envFile;
   throw new CommandFailure(

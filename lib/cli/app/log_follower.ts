@@ -23,8 +23,8 @@ const SCAN_MS = 1_000;
 const PAUSE_MS = 1_000;
 /** The pause after a failed request, and between requests to a host that cannot wait for new lines. */
 const POLL_MS = 5_000;
-/** The pause before asking a host again that is too old to be followed. */
-const UPGRADE_MS = 30_000;
+/** The pause before asking a host again that does not run the selected process. */
+const RECHECK_MS = 30_000;
 /** After this many full responses in a row, skip to the end of the log instead of falling further behind. */
 const FULL_PAGES_MAX = 40;
 
@@ -123,12 +123,11 @@ export class LogFollower {
       const isSilent = cursor === undefined && warnings.length > 0;
       return byMember.get(name) ?? failures.get(name) ?? (isSilent ? "it did not respond" : undefined);
     };
-    const result = await send(client, app, pageRequest(process, search, page), [name]).then(
+    const answer = await send(client, app, pageRequest(process, search, page), [name]).then(
       resultIn,
       errorText,
     );
-    if (typeof result !== "object") return await this.#onFailure(host, client, result);
-    const answer = result.page === undefined ? { ...result, lines: [] } : result;
+    if (typeof answer !== "object") return await this.#onFailure(host, client, answer);
     const changed = new Set(host.processes).symmetricDifference(new Set(answer.processes));
     if (cursor !== undefined && [...changed].some((each) => this.#isSelected(each))) {
       this.#warn(
@@ -169,9 +168,8 @@ export class LogFollower {
     this.#width = Math.max(this.#width, width);
     if (lines.length > 0) host.sinceUs = lines.at(-1)!.atUs + 1;
     if (page === undefined) {
-      const why = width > 0 ? "Upgrade it to Serf 1.10.0 or later" : "It does not run this process";
-      this.#report(host, `Cannot follow ${name}. ${why}`);
-      return UPGRADE_MS;
+      this.#report(host, `Cannot follow ${name}. It does not run this process`);
+      return RECHECK_MS;
     }
     const wasForward = host.cursor !== undefined;
     const isPolled = wasForward && !page.canWait;

@@ -6,8 +6,8 @@ import { parseApp, parseAppName } from "../../app/app.ts";
 import { EXPLAINED_LINES, LOGS_REQUEST, type LogsRequest, serveLogs } from "../../app/journal.ts";
 import { MAY_WAIT_VARIABLE } from "../../app/scripts.ts";
 import { Caller, callStep, dialStep, standardChannel } from "../../app/step_protocol.ts";
-import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
+import { parseJson } from "../../base/json.ts";
 import { printableText } from "../../base/printable.ts";
 import { repair } from "../../base/schema.ts";
 import type { ClientPlatform, Platform } from "../../platform/platform.ts";
@@ -43,5 +43,5 @@ async function requestOf(explained: string | undefined, platform: ClientPlatform
   if (explained !== undefined) return { process: explained, count: EXPLAINED_LINES, isExplanation: true };
   const payload = new TextDecoder().decode(await platform.readPayload("-"));
   const mayWait = platform.env(MAY_WAIT_VARIABLE) !== undefined;
-  return { ...repair(LOGS_REQUEST, attempt(() => JSON.parse(payload))), mayWait };
+  return { ...repair(LOGS_REQUEST, parseJson(payload)), mayWait };
 }

@@ -15,6 +15,7 @@ import { leadRollout } from "../deploy/lead_rollout.ts";
 import { readRequest } from "../deploy/option_flags.ts";
 import { printable, readFormat } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
+import { requireSupportedAgent } from "../supported_agent.ts";
 import { askForIdleApp, payloadIn } from "./current_runs.ts";
 import { commonRun, requireNoBadMark, requireRepair } from "./restart_guards.ts";
 import { withRestartHints } from "./restart_hints.ts";
@@ -26,6 +27,7 @@ export function restart(context: CommandContext, name: string): Promise<number> 
   const isText = readFormat(flags) === "text";
   parseAppName(name);
   return withClient(context, async (client) => {
+    await requireSupportedAgent(client, "Error querying agent");
     const { run, selection } = await planRestart(context, client, name);
     const payload = payloadIn(run);
     const verb = flags.bool("dry-run") ? "Would restart" : "Restarting";

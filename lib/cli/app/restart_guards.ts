@@ -37,13 +37,10 @@ export function requireRepair(run: RunGroup, plan: RolloutPlan): void {
 
 /** Rejects a version that is marked bad, because a successful rollout would clear the mark. @throws {CommandFailure} */
 export function requireNoBadMark(name: string, run: RunGroup, { isMarkedBad, targets }: RolloutPlan): void {
-  // Older agents don't report the mark. In that case, trust a retained version, because a rollout retains its version
-  // only on success.
-  if (isMarkedBad === undefined ? run.isRetained : !isMarkedBad) return;
-  const version = versionText(run);
-  const cause = isMarkedBad
-    ? `${version} is marked bad, because its rollout failed, was stopped or was rolled back`
-    : `This agent is older than 1.9.0, and cannot tell whether ${version} is marked bad`;
+  if (!isMarkedBad) return;
+  const cause = `${
+    versionText(run)
+  } is marked bad, because its rollout failed, was stopped or was rolled back`;
   const command = rolloutCommand(["-keep-files", ...nodeFlags(targets)], name, run) ??
     "serf rollout -keep-files";
   throw new CommandFailure(printable`${cause}. To restart it anyway, which clears the mark: ${command}`);

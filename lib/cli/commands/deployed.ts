@@ -7,7 +7,7 @@ import { runText, versionText } from "../../deploy/model/run_text.ts";
 import { identityOf, labelField } from "../../deploy/model/version_identity.ts";
 import { deployedLines, takenBackLines } from "../deploy/deployed_text.ts";
 import { flag } from "../flags.ts";
-import { orFailIfOlder } from "../newer_command.ts";
+import { orFailIfUnsupported } from "../supported_agent.ts";
 import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
 import { paintFor, quotedLines } from "../paint.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
@@ -19,7 +19,7 @@ export default defineCommand({
     "Shows which version each host runs. For each event name and host, the command lists the payload and " +
     "result from the last time a handler ran. A handler can be triggered by a rollout, a plain event or a " +
     "catch-up. In a catch-up, a host handles a retained event that it missed.",
-    "The command queries every member, and reports those that don't answer or whose agents are too old.",
+    "The command queries every member, and reports those that don't answer or cannot report deployments, such as HashiCorp's agents.",
   ],
   flags: [
     flag(
@@ -72,7 +72,10 @@ async function list(
   withHistory: boolean,
 ): Promise<void> {
   const { ui } = platform;
-  const deployed = await orFailIfOlder("Error querying agent", client.ask("deployed", { name, withHistory }));
+  const deployed = await orFailIfUnsupported(
+    "Error querying agent",
+    client.ask("deployed", { name, withHistory }),
+  );
   if (readFormat(flags) === "json") return ui.out(`${goJson(deployed as unknown as JsonValue)}\n`);
   if (deployed.deployments.length === 0) {
     ui.err(
@@ -92,7 +95,7 @@ async function printLog(
   member: string,
 ): Promise<void> {
   const { ui } = platform;
-  const log = await orFailIfOlder("Error querying agent", client.ask("deployed-log", { name, member }));
+  const log = await orFailIfUnsupported("Error querying agent", client.ask("deployed-log", { name, member }));
   if (readFormat(flags) === "json") return ui.out(`${goJson(log as unknown as JsonValue)}\n`);
   const { takenBack, output } = log;
   const identities = [log, ...takenBack ? [takenBack] : []].map(({ run }) => identityOf(run));

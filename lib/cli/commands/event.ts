@@ -2,7 +2,7 @@
 import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
 import { nameAndPayload, PAYLOAD_FLAG } from "../name_and_payload.ts";
-import { orFailIfOlder } from "../newer_command.ts";
+import { orFailIfUnsupported } from "../supported_agent.ts";
 import { printable } from "../output.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { requesterOf } from "../deploy/requester.ts";
@@ -56,7 +56,7 @@ export default defineCommand({
   }
   const user = requesterOf(context.platform);
   return await withClient(context, async (client) => {
-    if (retains) await orFailIfOlder("Error sending event", client.retain(name, payload, user));
+    if (retains) await orFailIfUnsupported("Error sending event", client.retain(name, payload, user));
     else await orFail("Error sending event", client.event({ name, payload, coalesce }));
     ui.out(printable`Event '${name}' dispatched! Coalescing enabled: ${coalesce}\n`);
     if (retains) ui.out("It is retained\n");

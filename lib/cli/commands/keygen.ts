@@ -1,5 +1,5 @@
 /** Implements `serf keygen`, which generates a random encryption key. */
-import { encodeBase64 } from "../../base/go_base64.ts";
+import { encodeBase64 } from "../../base/base64.ts";
 import type { Random } from "../../base/ports.ts";
 import type { Command } from "../command.ts";
 import { type CommandSpec, renderHelp } from "../help.ts";

@@ -3,11 +3,11 @@
  * cluster keeps for hosts that missed the event.
  */
 import { printableLine } from "../../base/printable.ts";
-import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { ageText } from "../../base/human_text.ts";
+import type { RetainedValue } from "../../retained/listing.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
-import { orFailIfOlder } from "../newer_command.ts";
+import { orFailIfUnsupported } from "../supported_agent.ts";
 import { columnize, goJson, nameCell, printable, readFormat } from "../output.ts";
 import { shortPayload, wholePayload } from "../deploy/retained_text.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
@@ -42,12 +42,12 @@ export default defineCommand({
     new CommandFailure(printable`No value is retained for '${name}'. Run 'serf retained' to list all values`);
   return withClient(context, async (client) => {
     if (deleted !== undefined) {
-      if (!await orFailIfOlder("Error deleting the value", client.deleteRetained(deleted))) {
+      if (!await orFailIfUnsupported("Error deleting the value", client.deleteRetained(deleted))) {
         throw missing(deleted);
       }
       return ui.out(printable`Deleted the retained value '${deleted}'\n`);
     }
-    const all = await orFailIfOlder("Error querying agent", client.retained());
+    const all = await orFailIfUnsupported("Error querying agent", client.retained());
     const values = all.filter((value) => name === undefined || value.name === name);
     if (name !== undefined && values.length === 0) throw missing(name);
     if (format === "json") ui.out(`${goJson({ values })}\n`);

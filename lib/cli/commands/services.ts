@@ -12,6 +12,7 @@ import { serviceLines } from "../diagnostics/services_text.ts";
 import { columnize, goJson, type JsonValue, nameCell, readFormat } from "../output.ts";
 import { type Paint, paintFor, quotedLines } from "../paint.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
+import { UNSUPPORTED_TEXT } from "../supported_agent.ts";
 
 export default defineCommand({
   name: "services",
@@ -52,7 +53,7 @@ export default defineCommand({
     },
     () =>
       Promise.reject(
-        new CommandFailure("This agent is older than 1.3.0. Use -rpc-addr to connect to a newer agent"),
+        new Error(UNSUPPORTED_TEXT),
       ),
   );
 });
@@ -96,5 +97,5 @@ function unreportedText(names: readonly string[]): string {
   const count = names.length === 1 ? "1 member cannot" : `${names.length} members cannot`;
   return `${count} report copies that are not passing: ${
     listNames(names)
-  }. This requires version 1.3.0 or later, and spare room within the size limit for tags`;
+  }. HashiCorp's agents cannot do that, and other agents need spare room within the size limit for tags`;
 }

@@ -101,12 +101,7 @@ const FLAG_OF: Readonly<Record<string, string>> = {
 
 const RENDERERS: Readonly<Record<string, (report: TrialReport) => string>> = {
   text: renderReportText,
-  // Keep the legacy names `falseAlarms` and `falseAlarmsMs`, because scripts use them.
-  json: (report) => {
-    const { falsePositives, falsePositivesMs } = report;
-    const all = { ...report, falseAlarms: falsePositives, falseAlarmsMs: falsePositivesMs };
-    return goJson(all as unknown as JsonValue);
-  },
+  json: (report) => goJson(report as unknown as JsonValue),
   svg: renderReportSvg,
 };
 

@@ -1,7 +1,7 @@
 /** Implements `serf ui`, which serves the web dashboard for a running agent. */
 import { AccessTokens } from "../../access/access_tokens.ts";
 import { resolveListenAddress } from "../../agent/config/address_choice.ts";
-import { encodeBase64 } from "../../base/go_base64.ts";
+import { encodeBase64 } from "../../base/base64.ts";
 import { splitHostPort, unixPath, withLoopback } from "../../base/host_port.ts";
 import type { Diagnosis } from "../../doctor/finding.ts";
 import { withAgeWarning } from "../../doctor/unchecked.ts";
@@ -60,7 +60,7 @@ export default defineCommand<Platform>(
   (context) => interruptible(context.platform, () => 0, () => serve(context)),
 );
 
-/** Adds a warning to the diagnoses of an agent that runs an older version. */
+/** Adds a warning to the diagnoses of an agent that runs an earlier release. */
 class DashboardSource extends RpcSource {
   override async diagnose(all: boolean): Promise<Diagnosis> {
     return withAgeWarning(await super.diagnose(all), RELEASE);

@@ -1,10 +1,10 @@
 /** Starts a planned rollout and tracks it until it finishes, even if the coordinating agent restarts. */
 import { errorText } from "../../base/error_text.ts";
-import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { DEFAULT_LIMITS } from "../../deploy/model/limits.ts";
 import { flagOf } from "../../deploy/model/options.ts";
 import type { Outcome } from "../../deploy/model/outcome.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, RolloutProgress } from "../../deploy/model/progress.ts";
+import type { RetainedValue } from "../../retained/listing.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { RpcError } from "../../rpc/rpc_error.ts";
 import { sleep } from "../../support/timing.ts";

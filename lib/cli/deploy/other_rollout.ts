@@ -11,7 +11,7 @@ import { ageText, listNames } from "../../base/human_text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { sleep } from "../../support/timing.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
-import { orFailIfOlder } from "../newer_command.ts";
+import { orFailIfUnsupported } from "../supported_agent.ts";
 import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
 import { POLL_MS_MAX } from "./follow_rollout.ts";
 import { ProgressScreen } from "./progress_screen.ts";
@@ -25,7 +25,7 @@ export async function watchRollout(
 ): Promise<number> {
   const { ui } = context.platform;
   const isText = readFormat(context.flags) === "text";
-  const deployed = await orFailIfOlder(
+  const deployed = await orFailIfUnsupported(
     "Error querying agent",
     client.ask("deployed", { name, withHistory: false }),
   );
@@ -100,7 +100,7 @@ export async function stopRollout(
 ): Promise<number> {
   const kill = flags.bool("kill") ?? false;
   const asked = client.ask("rollout-stop", { name, kill, user: requesterOf(platform) });
-  const stopped = await orFailIfOlder("Error stopping the rollout", asked);
+  const stopped = await orFailIfUnsupported("Error stopping the rollout", asked);
   const { leaders, killed, spared } = stopped;
   if (leaders.length + killed.length === 0) throw noRollout(name, absentTexts(stopped));
   const text = [

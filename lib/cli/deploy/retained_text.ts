@@ -1,6 +1,6 @@
 /** Formats the payload of a retained event for display. */
-import { decodeGoBase64 } from "../../base/go_base64.ts";
-import type { RetainedValue } from "../../deploy/model/inventory.ts";
+import { decodeBase64 } from "../../base/base64.ts";
+import type { RetainedValue } from "../../retained/listing.ts";
 import { decodeText } from "../../wire/text.ts";
 import { fit } from "../paint.ts";
 
@@ -9,7 +9,7 @@ const PAYLOAD_WIDTH = 48;
 
 /** Returns the payload as text, without a trailing newline. */
 export function wholePayload({ payload }: RetainedValue): string {
-  const bytes = decodeGoBase64(payload);
+  const bytes = decodeBase64(payload);
   return decodeText(bytes, 0, bytes.length).replace(/\n$/, "");
 }
 

@@ -5,7 +5,6 @@ import type { FileInput } from "../../platform/platform.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
-import { orFailIfOlder } from "../newer_command.ts";
 import { printable } from "../output.ts";
 import { StatusLine } from "../status_line.ts";
 
@@ -89,7 +88,7 @@ export async function uploadFiles(
   const status = new StatusLine(ui);
   try {
     const announced = files.map(({ name, input }) => ({ name, bytes: input.size ?? 0 }));
-    await orFailIfOlder(PREFIX, client.ask("upload-begin", { files: announced, name, dryRun }));
+    await orFail(PREFIX, client.ask("upload-begin", { files: announced, name, dryRun }));
     for (const file of files) {
       const show = (bytes: number) =>
         ui.isTerminal && status.show(`Reading ${file.name} (${sizeText(bytes)})`);

@@ -16,7 +16,7 @@ export interface Places {
   readonly snapshot: string;
   /** "" for the systemd service, which sets the history path with a flag. */
   readonly history: string;
-  /** The file that sets `token_dir`. It contains nothing else, because it must be removed for 1.3.0 to start. */
+  /** The file that sets `token_dir`. It contains nothing else, so deleting it opens access. */
   readonly access: string;
   /** The value of `token_dir`; undefined on Windows. */
   readonly tokens: string | undefined;

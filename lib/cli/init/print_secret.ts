@@ -11,7 +11,7 @@ import { attempt } from "../../base/attempt.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { chosenCluster } from "../chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
-import { orFailIfOlder } from "../newer_command.ts";
+import { orFailIfUnsupported } from "../supported_agent.ts";
 import { readFormat } from "../output.ts";
 import { connectToStartingAgent, isAbsence, withClient } from "../rpc_options.ts";
 import { findOwnAddress } from "./own_address.ts";
@@ -32,7 +32,7 @@ export async function printSecret(context: CommandContext<Platform>): Promise<nu
   if (directory === undefined) {
     return await withClient(
       context,
-      async (client) => print(await orFailIfOlder(FAILURE, client.invitation())),
+      async (client) => print(await orFailIfUnsupported(FAILURE, client.invitation())),
       connectToStartingAgent,
     );
   }

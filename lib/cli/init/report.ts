@@ -105,7 +105,7 @@ export class Report {
   }
 
   secret(invitation: Invitation): void {
-    // Released versions of install.sh match the start of this line.
+    // install.sh matches the start of this line.
     this.say(`On each further host, run \`${this.#places.joinCommand}\` and paste this secret:`);
     this.#secret = encodeSecret(invitation);
     this.say(this.#secret);

@@ -7,17 +7,15 @@
  * - `serf2` is for clusters with `-access=group`. The array is the same as in `serf1`.
  * - `serf3` is for named clusters. The array starts with three extra fields: `NAME, PORT, ACCESS`.
  *
- * Each format has its own prefix, so that older versions reject secrets that they would mishandle. Otherwise:
- * - Version 1.3.0 would ignore `-access=group` and leave access unrestricted.
- * - Version 1.4.0 would ignore the cluster name, and set up the systemd unit `serf` instead of `serf@NAME`.
+ * `serf3` is also used for the default cluster if the port is not 7946. NAME is then `default`.
  *
- * `serf3` is also used for the default cluster if the port is not 7946. NAME is then `default`. In this case, the
- * prefix does not help: version 1.5.0 accepts the secret but ignores PORT.
+ * Give each new format its own prefix, so that a host which cannot honor a secret rejects it.
  */
 import { DEFAULT_CLUSTER, isClusterName } from "../../access/clusters.ts";
 import type { Invitation } from "../../agent/invitation.ts";
 import { attempt } from "../../base/attempt.ts";
-import { decodeGoBase64, encodeBase64 } from "../../base/go_base64.ts";
+import { encodeBase64 } from "../../base/base64.ts";
+import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { crc32 } from "../../wire/crc32.ts";
 import { CommandFailure } from "../command.ts";
 import { isPort } from "./ports.ts";

@@ -1,10 +1,7 @@
-/**
- * Defines the requests that members use to ask each other about deployment files. Agents older than version 1.5.0 do
- * not recognize these requests, so they send an empty reply.
- */
+/** Defines the requests that members use to ask each other about deployment files. */
 import { FLAG, listOf, NUMBER, objectOf, type Of, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../transfer/file_set.ts";
-import { REVISION_FIELD } from "../model/revision.ts";
+import { REVISION_FIELD } from "../../retained/revision.ts";
 
 /** A file set that a member has used to deploy a version. */
 const KNOWN_SET = objectOf({
@@ -18,7 +15,7 @@ export type KnownSet = Of<typeof KNOWN_SET>;
 
 /**
  * Asks which file sets a member knows for a version. Hosts also use this request to find a retained value's set. The
- * value itself has no field for the set, because version 1.4.0 would strip it.
+ * value itself has no field for the set, and the previous release would strip a new one.
  */
 export const FIND = {
   kind: "files-find",

@@ -1,8 +1,6 @@
 /**
  * Defines a file set that contains no files. It is used to roll back to a version that was deployed without files. If
  * the handler expects files, it receives an empty directory. The empty set is never saved in deployment records.
- *
- * Compatibility: Serf 1.5.0 treats an empty set as invalid and ignores it.
  */
 import type { FileSet } from "../../transfer/file_set.ts";
 

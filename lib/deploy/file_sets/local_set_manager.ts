@@ -16,15 +16,15 @@ import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { AwaitedReport } from "../../report/deployments.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import { type RetainedEntry, versionIn } from "../model/entry.ts";
+import { type RetainedEntry, versionIn } from "../../retained/entry.ts";
 import { deploymentText } from "../model/labels.ts";
 import type { Settings } from "../model/request.ts";
-import { isOrdered, isSameRevision, originOf, type Revision } from "../model/revision.ts";
+import { isOrdered, isSameRevision, originOf, type Revision } from "../../retained/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { Records } from "../records/records.ts";
-import type { RetainedValues } from "../retained/retained_values.ts";
+import type { RetainedValues } from "../../retained/retained_values.ts";
 import { CatchUpPrefetcher } from "./catch_up_prefetcher.ts";
 import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { type Base, CommandUpload } from "./command_upload.ts";
@@ -139,7 +139,7 @@ export class LocalSetManager {
       : await this.#claims.fetchList(set, source).catch(() => undefined);
   }
 
-  /** Starts receiving a client's files. @param name the rollout's event name. Clients older than 1.7.0 omit it. */
+  /** Starts receiving a client's files. @param name the rollout's event name. An RPC client may omit it. */
   upload(name = "", isDryRun = false): CommandUpload {
     const { records } = this.#options;
     const names = name === "" ? records.all.map((record) => record.name) : [name];

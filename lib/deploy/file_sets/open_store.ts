@@ -1,15 +1,15 @@
 /** Opens the file store (lib/transfer) and connects it to the agent's I/O interfaces and member list. */
 import type { MetricsSink } from "../../base/metrics.ts";
 import type { Logger } from "../../base/ports.ts";
+import { isCallable } from "../../peers/roster.ts";
 import type { FileSet } from "../../transfer/file_set.ts";
 import type { FileSets, KeptSets } from "../../transfer/file_sets.ts";
 import type { SharedPort } from "../../transfer/shared_port.ts";
 import type { GossipTransport, Platform } from "../../platform/platform.ts";
 import type { Serf } from "../../serf/serf.ts";
-import { isCallable } from "../peers/cluster.ts";
 import type { Records } from "../records/records.ts";
 import type { CopyUsers, UsersPlatform } from "./copy_users.ts";
-import { noteOfRuns, restoreRuns } from "./run_notes.ts";
+import { backupOfSets, restoreSets } from "./run_sets_backup.ts";
 
 /** The dependencies and settings that the agent provides for file transfers. */
 export interface FileSupport {
@@ -55,7 +55,7 @@ export async function openSets(
     return member !== undefined && isCallable(member) ? member.address : undefined;
   };
   const disk = ports.openDisk(directory);
-  restoreRuns(records, await disk.readNote());
+  restoreSets(records, await disk.readMarker());
   return await FileSets.open({
     transport,
     port,
@@ -71,7 +71,7 @@ export async function openSets(
     keyring: serf.memberlist.keyring,
     self,
     addressOf,
-    note: () => noteOfRuns(records),
+    marker: () => backupOfSets(records),
     untilUnused: (copy) => users.untilUnused(copy),
   }, kept());
 }

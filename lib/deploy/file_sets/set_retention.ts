@@ -9,7 +9,7 @@ import type { FileSet } from "../../transfer/file_set.ts";
 import type { KeptSets } from "../../transfer/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import type { Records } from "../records/records.ts";
-import type { RetainedValues } from "../retained/retained_values.ts";
+import type { RetainedValues } from "../../retained/retained_values.ts";
 import { keptSets, requiredSets, type SetUse, usesOf } from "./set_policy.ts";
 
 /** For each event name, this key stores when the host noticed that no handler uses its files. */

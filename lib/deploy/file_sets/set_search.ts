@@ -3,9 +3,10 @@
  * replies are inconclusive.
  */
 import { shuffle } from "../../base/sampling.ts";
+import { peersOf } from "../../peers/roster.ts";
 import { type FileSet, isValidSet } from "../../transfer/file_set.ts";
-import { type Cluster, peersOf } from "../peers/cluster.ts";
-import type { PeerCall } from "../peers/peer_calls.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import type { PeerCall } from "../../peers/peer_calls.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./calls.ts";
 import { isEmptySet } from "./empty_set.ts";
 import { newestSet } from "./set_policy.ts";

@@ -8,8 +8,8 @@
 import { listOf, objectOf, type Of, toStored } from "../../base/schema.ts";
 import { FILE_SET, type FileSet, isValidSet } from "../../transfer/file_set.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import { isSameRevision, type Revision, REVISION_FIELD } from "../model/revision.ts";
-import { VALUES_MAX } from "../retained/retained_table.ts";
+import { isSameRevision, type Revision, REVISION_FIELD } from "../../retained/revision.ts";
+import { VALUES_MAX } from "../../retained/retained_table.ts";
 import { isEmptySet } from "./empty_set.ts";
 
 const PREFIX = "files of ";

@@ -8,20 +8,21 @@ import { Timer } from "../../base/timer_heap.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import type { AdmittedRun } from "../../handlers/event_handlers.ts";
 import { hashScript } from "../../handlers/saved_records.ts";
+import { isAlone, peersOf } from "../../peers/roster.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../checks/check_spec.ts";
 import { ALL, type Hold } from "../../checks/targets.ts";
 import { sleep } from "../../support/timing.ts";
 import { whenSpare } from "../leases/catch_up_lease.ts";
-import { encodePayload, NAME_BYTES_MAX, type RetainedEntry, versionIn } from "../model/entry.ts";
+import { encodePayload, NAME_BYTES_MAX, type RetainedEntry, versionIn } from "../../retained/entry.ts";
 import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
 import { deploymentText, requesterText } from "../model/labels.ts";
 import { DEFAULT_LIMITS, type RunLimits } from "../model/limits.ts";
-import { isOrdered, isSameRevision, revisionOf } from "../model/revision.ts";
+import { isOrdered, isSameRevision, revisionOf } from "../../retained/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
-import { type Cluster, isAlone, peersOf } from "../peers/cluster.ts";
+import type { Cluster } from "../peers/cluster.ts";
 import { withRewoundCursor } from "../records/handler_cursors.ts";
-import { emptyNote } from "../records/older_agents.ts";
+import { emptyBackup } from "../records/cursor_backup.ts";
 import { isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
 import { Explanations } from "./explanations.ts";
 import { checkMsOf, deploys, drainedBy } from "./handler_scope.ts";
@@ -186,7 +187,7 @@ export class Deployer {
     if (keepsHistory) this.#rewind(name, command);
     else {
       records.forget(name);
-      handlers.notes?.append(emptyNote(name));
+      handlers.backups?.append(emptyBackup(name));
     }
     this.review();
     await records.save();

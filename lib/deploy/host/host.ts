@@ -16,7 +16,7 @@ import type { UserEvent } from "../../serf/events.ts";
 import type { HostServices } from "../../checks/host_services.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
 import type { Records } from "../records/records.ts";
-import type { RetainedValues } from "../retained/retained_values.ts";
+import type { RetainedValues } from "../../retained/retained_values.ts";
 import type { BootPlatform } from "./boot.ts";
 import type { HostHistory } from "./host_history.ts";
 

@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/ports.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
-import { versionIn } from "../model/entry.ts";
+import { versionIn } from "../../retained/entry.ts";
 import {
   belongsTo,
   byRevision,
@@ -18,7 +18,7 @@ import {
   type KnownRelease,
   type PastRun,
 } from "../model/release.ts";
-import { isSameRevision, type Revision } from "../model/revision.ts";
+import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import type { ToldRelease, Turn } from "../peers/calls.ts";
@@ -26,7 +26,7 @@ import { newestOf, newestRevision } from "../records/handler_cursors.ts";
 import { type MarkedRun, markRuns } from "../records/marked_runs.ts";
 import { isSameVersion, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
-import type { RetainedValues } from "../retained/retained_values.ts";
+import type { RetainedValues } from "../../retained/retained_values.ts";
 
 interface Sources {
   readonly records: Records;
@@ -69,7 +69,7 @@ export class HostHistory {
 
   /**
    * Returns the known releases, oldest first. Combines the rollouts in the release log with the releases known only
-   * from their runs: plain events, and rollouts led by older agents.
+   * from their runs: plain events, and rollouts in old records.
    */
   releasesOf(name: string): KnownRelease[] {
     const { records } = this.#host;

@@ -1,5 +1,5 @@
 /** Tracks the deployments that are in progress on this host. */
-import { isSameRevision, type Revision } from "../model/revision.ts";
+import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import type { Run } from "./run.ts";
 
 /** How many finished rollouts to remember, so that their leaders can still ask for the result. */

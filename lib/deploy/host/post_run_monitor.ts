@@ -3,8 +3,8 @@
  * later fails or recovers.
  */
 import { formatGoDuration } from "../../base/go_duration.ts";
-import { versionIn } from "../model/entry.ts";
-import { causeOf, checkTimeoutText, type Failure, failureOf, relapseOf } from "../model/failure.ts";
+import { versionIn } from "../../retained/entry.ts";
+import { checkTimeoutText, type Failure, failureOf, relapseOf } from "../model/failure.ts";
 import type { RunLimits } from "../model/limits.ts";
 import { identityOf, isCompatible } from "../model/version_identity.ts";
 import { begunRuns, type NameRecord, type RecordedRun } from "../records/record.ts";
@@ -172,7 +172,7 @@ export class PostRunMonitor {
   notePass(record: NameRecord): boolean {
     const { records, services } = this.#host;
     const last = begunRuns(record).at(-1);
-    if (last?.state !== "failed" || causeOf(last) !== "checks") return false;
+    if (last?.state !== "failed" || last.cause !== "checks") return false;
     const handlers = this.#state.retainedHandlersOf(record.name);
     const drained = countedServices(services, drainedBy(handlers));
     const canSucceed = last.way === "catch-up" ||

@@ -3,7 +3,7 @@
  * are used to plan later rollouts.
  */
 import { isTextWithin } from "../../base/byte_text.ts";
-import { NAME_BYTES_MAX, versionIn } from "../model/entry.ts";
+import { NAME_BYTES_MAX, versionIn } from "../../retained/entry.ts";
 import {
   isMarkedBy,
   isValidMark,

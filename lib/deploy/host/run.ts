@@ -391,7 +391,7 @@ export class Run {
       void this.#saveStart(task);
       return "wait";
     }
-    // A plain event's handler already waits until the note about its start is on disk (see older_agents.ts), so the
+    // A plain event's handler already waits until its cursor backup is on disk (see cursor_backup.ts), so the
     // record can be saved in the background.
     if (deployment.configured.some(({ retained }) => retained)) void this.#host.records.save();
     return "start";

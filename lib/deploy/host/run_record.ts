@@ -1,7 +1,7 @@
 /** Saves a deployment's progress and result in this host's records. */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { isOrdered } from "../model/revision.ts";
+import { isOrdered } from "../../retained/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { withCursors } from "../records/handler_cursors.ts";
 import { nextRun, type RecordedRun } from "../records/record.ts";
@@ -107,7 +107,7 @@ export class RunRecord {
     const { id, retries, atMs } = this.#run;
     const stored = record.runs.find((run) => run.id === id);
     if (stored !== undefined && stored.retries !== retries) return;
-    // After a restart, run_notes.ts may have restored the run's file set.
+    // After a restart, run_sets_backup.ts may have restored the run's file set.
     const files = stored?.atMs === atMs ? stored.files : undefined;
     this.#run = change({ ...files && { files }, ...this.#run });
     this.#records.put(record, this.#run);

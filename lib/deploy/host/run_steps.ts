@@ -11,14 +11,8 @@ import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../checks/check_spec.ts";
 import type { CheckResult } from "../../checks/service_checks.ts";
 import { ALL } from "../../checks/targets.ts";
-import { eventOf } from "../model/entry.ts";
-import {
-  checkTimeoutText,
-  type Failure,
-  failureOf,
-  LEGACY_TEXTS,
-  lostServiceText,
-} from "../model/failure.ts";
+import { eventOf } from "../../retained/entry.ts";
+import { checkTimeoutText, type Failure, failureOf, FIXED_TEXTS, lostServiceText } from "../model/failure.ts";
 import type { RunLimits } from "../model/limits.ts";
 import { begunRuns, isSameVersion, type Restart } from "../records/record.ts";
 import { hasBooted, readBoot } from "./boot.ts";
@@ -342,7 +336,7 @@ export class RunSteps {
       if (passes > 0 && results.every(({ threshold }) => passes >= threshold)) return undefined;
       this.#returns.count(results);
       if (lost !== undefined) fault = lostServiceText(lost);
-      if (failed !== undefined) fault = `${LEGACY_TEXTS.check} '${failed.name}' fails: ${failed.failure}`;
+      if (failed !== undefined) fault = `${FIXED_TEXTS.check} '${failed.name}' fails: ${failed.failure}`;
       const progress = failed !== undefined && broken === undefined ? startingText(failed.name) : fault;
       run.waitForCheck(passes === 0 ? failureOf(progress) : undefined);
       if (clock.nowMs() >= explainMs) {

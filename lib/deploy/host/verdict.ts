@@ -5,9 +5,8 @@
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";
-import type { RetainedEntry } from "../model/entry.ts";
-import { causeOf } from "../model/failure.ts";
-import { isOrdered, isSameRevision, type Revision } from "../model/revision.ts";
+import type { RetainedEntry } from "../../retained/entry.ts";
+import { isOrdered, isSameRevision, type Revision } from "../../retained/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import { newestRevision, type Position, positionOf } from "../records/handler_cursors.ts";
 import { failedRetainedRun, isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
@@ -96,7 +95,7 @@ function forCatchUp(
 
 /** Uses the maximum delay if only the checks timed out: the service may still be starting, and a retry restarts it. */
 function pauseAfter(failed: RecordedRun): number {
-  return causeOf(failed) === "checks"
+  return failed.cause === "checks"
     ? RETRY_MS_MAX
     : Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** failed.retries);
 }
@@ -114,7 +113,7 @@ export function failedAttempt({ record, value }: DeploymentState): RecordedRun |
  */
 function isRepeated(failed: RecordedRun, { hasServed, configured }: DeploymentState): boolean {
   const isCatchUp = failed.way === "catch-up" || failed.way !== "rollout" && !hasServed;
-  return isCatchUp && failed.restart === undefined && causeOf(failed) !== "killed" &&
+  return isCatchUp && failed.restart === undefined && failed.cause !== "killed" &&
     configured.some(({ retries = 0 }) => failed.retries < retries);
 }
 
@@ -130,14 +129,14 @@ function forEvent(
   if (retained && isCaughtUp) return NEEDLESS;
   // An event that was still queued when the agent exited must run, even if its start was recorded. It counts as done
   // only if a run finished without being cut off by the agent's exit, or if a catch-up covered it.
-  const hasRun = (run: RecordedRun) => run.way === "catch-up" || isOver(run) && causeOf(run) !== "ended";
+  const hasRun = (run: RecordedRun) => run.way === "catch-up" || isOver(run) && run.cause !== "ended";
   const isOwed = request.isRestored &&
     !record.runs.some((run) => isSameRevision(run.revision, revision) && hasRun(run));
   if (isOwed && !retained) return RUN;
   return byOrder(isOwed ? { ...request, hasBegun: true } : request, position?.revision);
 }
 
-/** An event that was sent or relayed by an older agent can only be ordered by its Lamport time. */
+/** An event that was sent or relayed by a HashiCorp agent can only be ordered by its Lamport time. */
 function forEventWithoutRevision(
   request: RunRequest,
   position: Position | undefined,

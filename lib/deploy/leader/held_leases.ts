@@ -5,8 +5,8 @@
 import { BatchLease } from "../leases/batch_lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
 import type { Settings } from "../model/request.ts";
-import type { Fleet } from "./fleet.ts";
-import type { LeaderContext } from "./leader_context.ts";
+import type { Fleet } from "../fleet/fleet.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
 
 export interface HeldLeases {
   readonly lease: RolloutLease;

@@ -15,10 +15,10 @@ import { decodeLeaseId } from "../leases/lease.ts";
 import { deploymentText, requesterText } from "../model/labels.ts";
 import type { RolloutView } from "../model/progress.ts";
 import type { RollbackRequest, RolloutRequest } from "../model/request.ts";
-import type { Revision } from "../model/revision.ts";
+import type { Revision } from "../../retained/revision.ts";
 import { type LedRollout, LedRollouts } from "../records/led_rollouts.ts";
-import type { LeaderContext } from "./leader_context.ts";
-import type { StopOthers } from "./rollback_settings.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
+import type { StopOthers } from "../rollback_plan/rollback_settings.ts";
 import type { Rollout, RolloutListener } from "./rollout.ts";
 
 const RUNNING_MAX = 64;
@@ -51,7 +51,7 @@ export class Leader {
     this.#led = new LedRollouts(context.extras);
     this.#listener = {
       onStarted: (rollout) => this.#onStarted(rollout),
-      onRelease: (rollout) => this.#note(rollout),
+      onRelease: (rollout) => this.#remember(rollout),
       onRestart: ({ name }, member) => history.onRestart(member, name),
       onEnded: (rollout) => this.#onEnded(rollout),
     };
@@ -60,7 +60,7 @@ export class Leader {
       ? Promise.resolve()
       : load().then(({ Rollout }) => Rollout.resume(this.#context, this.#listener, saved));
     this.resumed = resumed.then(() => {
-      for (const note of earlier) if (this.find(note.id) === undefined) this.#onCut(note);
+      for (const led of earlier) if (this.find(led.id) === undefined) this.#onCut(led);
     });
   }
 
@@ -156,7 +156,7 @@ export class Leader {
   #onStarted(rollout: Rollout): void {
     const view = rollout.view();
     this.#rollouts = [...this.#rollouts, rollout];
-    this.#note(rollout);
+    this.#remember(rollout);
     this.#log(
       `Leading the rollout of ${deploymentText(view.name, view.label ?? view.version)} ${
         requesterText(view)
@@ -164,7 +164,7 @@ export class Leader {
     );
   }
 
-  #note(rollout: Rollout): void {
+  #remember(rollout: Rollout): void {
     const { id, name, by, ...view } = rollout.view();
     const version = view.label ?? view.version;
     const { release, plan } = rollout;
@@ -201,7 +201,7 @@ export class Leader {
     const ended = this.#rollouts.filter((other) => other.isOver && other !== rollout);
     this.#rollouts = [...ended.slice(1 - ENDED_ROLLOUTS_MAX), rollout, ...this.#running];
     const { cluster: { roster }, records } = this.#context;
-    // If the rollout ends because the agent is exiting, keep its note, so that it is reported after the restart.
+    // If the rollout ends because the agent is exiting, keep its entry, so that it is reported after the restart.
     if (roster.state === "shutdown" || roster.state !== "alive" && exitCode === 1) return;
     if (rollout.release !== undefined) records.releases.end(name, rollout.release, "ended");
     this.#led.delete(rollout.plan.id);

@@ -11,7 +11,7 @@ import { drainClaim, REBOOT_CLAIM } from "../leases/lease.ts";
 import { isAtWork, isOpen } from "../model/phases.ts";
 import type { SkippedHost } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";
-import type { FleetEvidence, HostEvidence, Observation, RolloutEvidence, Target } from "./evidence.ts";
+import type { FleetEvidence, HostEvidence, Observation, RolloutEvidence, Target } from "../fleet/evidence.ts";
 
 /**
  * The leader waits at least this long to learn a host's health, even if `-wait` is shorter, because gossip and replies

@@ -3,7 +3,7 @@
  * and the rest of the time spent watching it (`hiddenMs`).
  */
 import type { Clock } from "../../base/ports.ts";
-import type { Observation } from "./evidence.ts";
+import type { Observation } from "../fleet/evidence.ts";
 
 /** A longer gap between two samples means that the leader was paused or waiting, and did not observe the host. */
 const GAP_MS = 1_000;

@@ -3,10 +3,11 @@
  * run the version are marked as up to date first. Otherwise, they would all redeploy it at the same time.
  */
 import { listNames } from "../../base/human_text.ts";
-import type { OrderedEvent } from "../model/entry.ts";
+import { hasLeft } from "../../peers/roster.ts";
+import type { OrderedEvent } from "../../retained/entry.ts";
 import { MINORITY_TEXT } from "../model/outcome.ts";
 import { MARK_CURRENT } from "../peers/calls.ts";
-import { type Cluster, hasLeft } from "../peers/cluster.ts";
+import type { Cluster } from "../peers/cluster.ts";
 import type { RolloutState } from "./rollout_state.ts";
 
 /**

@@ -16,17 +16,21 @@ import {
   type SkippedHost,
 } from "../model/progress.ts";
 import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
-import type { Revision } from "../model/revision.ts";
+import type { Revision } from "../../retained/revision.ts";
 import { type Cluster, newId } from "../peers/cluster.ts";
-import { checkFiles, checkFilesExist, chooseFiles } from "./file_plan.ts";
-import { Fleet } from "./fleet.ts";
+import { checkFiles, checkFilesExist, chooseFiles } from "../file_choice/file_plan.ts";
+import { Fleet } from "../fleet/fleet.ts";
 import { type HeldLeases, leasesOf } from "./held_leases.ts";
-import { KeepFilesResolver } from "./keep_files_resolver.ts";
-import type { LeaderContext } from "./leader_context.ts";
+import { KeepFilesResolver } from "../file_choice/keep_files_resolver.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
 import { canPassFailedHost } from "./next_step.ts";
 import { planRollout } from "./planner.ts";
 import { ReleaseRecorder } from "./release_recorder.ts";
-import { planAutoRollback, planRequestedRollback, type StopOthers } from "./rollback_settings.ts";
+import {
+  planAutoRollback,
+  planRequestedRollback,
+  type StopOthers,
+} from "../rollback_plan/rollback_settings.ts";
 import { RolloutController } from "./rollout_controller.ts";
 import { RolloutSetSender } from "./rollout_set_sender.ts";
 import { RolloutState } from "./rollout_state.ts";
@@ -374,7 +378,7 @@ export class Rollout {
   /** Plans the automatic rollback. Returns undefined if planning fails or the rollout is dismissed in the meantime. */
   async #planOwnRollback(): Promise<Rollout | undefined> {
     try {
-      // A rollout saved by a version 1.5.0 leader has no release.
+      // A rollout that was resumed from an old file has no release.
       const revision = this.#recorder.release?.revision ?? this.#controller.event!.revision;
       const plan = (back: Settings) => Rollout.#plan(this.#leader, this.#listener, back, this.#leases);
       const rollback = await planAutoRollback(this.#leader, this.#state.settings, this.plan, revision, plan);

@@ -1,16 +1,17 @@
 /** Drives a rollout from start to finish by carrying out the steps that next_step.ts chooses. */
 import { formatGoDuration } from "../../base/go_duration.ts";
+import { isAlone } from "../../peers/roster.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { BatchLease } from "../leases/batch_lease.ts";
 import type { RolloutLease } from "../leases/rollout_lease.ts";
-import type { OrderedEvent } from "../model/entry.ts";
+import type { OrderedEvent } from "../../retained/entry.ts";
 import { isRejected } from "../model/outcome.ts";
 import type { RolloutPlan, SkippedHost } from "../model/progress.ts";
 import { isRollback } from "../model/request.ts";
-import type { Revision } from "../model/revision.ts";
-import { type Cluster, isAlone } from "../peers/cluster.ts";
-import type { Fleet } from "./fleet.ts";
-import type { LeaderContext } from "./leader_context.ts";
+import type { Revision } from "../../retained/revision.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import type { Fleet } from "../fleet/fleet.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
 import { canStart, type LeaderStep, nextStep } from "./next_step.ts";
 import { planRollout } from "./planner.ts";
 import type { ReleaseRecorder } from "./release_recorder.ts";

@@ -5,13 +5,13 @@
  * waiting to start, the updated files are sent too.
  */
 import type { FileDistribution } from "../file_sets/file_distribution.ts";
-import type { Revision } from "../model/revision.ts";
+import type { Revision } from "../../retained/revision.ts";
 import type { TransferView } from "../model/transfer_view.ts";
 import { newId } from "../peers/cluster.ts";
-import { receiversOf } from "./file_plan.ts";
-import type { Fleet } from "./fleet.ts";
-import type { KeepFilesResolver } from "./keep_files_resolver.ts";
-import type { LeaderContext } from "./leader_context.ts";
+import { receiversOf } from "../file_choice/file_plan.ts";
+import type { Fleet } from "../fleet/fleet.ts";
+import type { KeepFilesResolver } from "../file_choice/keep_files_resolver.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
 import type { RolloutState } from "./rollout_state.ts";
 
 export class RolloutSetSender {

@@ -1,5 +1,5 @@
 /** Stores a rollout's plan, target hosts and results. Builds the progress and status reports that clients see. */
-import type { OrderedEvent } from "../model/entry.ts";
+import type { OrderedEvent } from "../../retained/entry.ts";
 import { excerptOf } from "../model/log_lines.ts";
 import { type Outcome, outcomeOf } from "../model/outcome.ts";
 import { isAtWork, isOpen, type TargetPhase } from "../model/phases.ts";
@@ -13,10 +13,10 @@ import type {
 } from "../model/progress.ts";
 import type { Settings } from "../model/request.ts";
 import type { Cluster } from "../peers/cluster.ts";
-import { fitting } from "../peers/peer_calls.ts";
-import type { FleetEvidence } from "./evidence.ts";
-import type { Fleet } from "./fleet.ts";
-import { hasLostTargets } from "./member_selection.ts";
+import { fitting } from "../../peers/peer_calls.ts";
+import type { FleetEvidence } from "../fleet/evidence.ts";
+import type { Fleet } from "../fleet/fleet.ts";
+import { hasLostTargets } from "../fleet/member_selection.ts";
 import { retainsWith, rolesOf } from "./planner.ts";
 import type { RollbackRole, TargetTracker } from "./target_tracker.ts";
 

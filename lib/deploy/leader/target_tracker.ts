@@ -5,15 +5,15 @@
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { sleep } from "../../support/timing.ts";
 import type { RolloutLease } from "../leases/rollout_lease.ts";
-import type { OrderedEvent } from "../model/entry.ts";
+import type { OrderedEvent } from "../../retained/entry.ts";
 import { lostServiceText, relapseOf } from "../model/failure.ts";
 import { DEFAULT_LIMITS } from "../model/limits.ts";
 import { isAtWork, isOpen, type TargetPhase } from "../model/phases.ts";
 import type { HostResult, RunningHost, SkippedHost } from "../model/progress.ts";
 import { type HostFacts, OBSERVE, START, type StartIntent } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
-import type { Target, TargetProgress } from "./evidence.ts";
-import type { Fleet } from "./fleet.ts";
+import type { Target, TargetProgress } from "../fleet/evidence.ts";
+import type { Fleet } from "../fleet/fleet.ts";
 import { HostCalls } from "./host_calls.ts";
 import { healthOf, HIDDEN_MS_MIN, isReplaced, observationResult } from "./next_step.ts";
 import { Observer } from "./observer.ts";

@@ -5,9 +5,10 @@
  * Hosts take turns only after a failed attempt or a long wait for files, because they are then likely to start
  * together.
  */
-import { versionIn } from "../model/entry.ts";
+import { isCallable } from "../../peers/roster.ts";
+import { versionIn } from "../../retained/entry.ts";
 import type { RunRequest } from "../model/run_request.ts";
-import { type Cluster, isCallable, newId } from "../peers/cluster.ts";
+import { type Cluster, newId } from "../peers/cluster.ts";
 import { BatchLease } from "./batch_lease.ts";
 import { drainClaim } from "./lease.ts";
 

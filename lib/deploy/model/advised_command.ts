@@ -3,7 +3,7 @@
  * basic `serf rollback` command.
  */
 import { attempt } from "../../base/attempt.ts";
-import { decodeGoBase64 } from "../../base/go_base64.ts";
+import { decodeBase64 } from "../../base/base64.ts";
 import { looksLikeFlag, shellWord } from "../../base/shell_command.ts";
 import { decodeText } from "../../wire/text.ts";
 import type { Version } from "./progress.ts";
@@ -21,7 +21,7 @@ export function rolloutCommand(
   name: string,
   { payload }: Pick<Version, "payload">,
 ): string | undefined {
-  const bytes = payload === undefined ? undefined : attempt(() => decodeGoBase64(payload));
+  const bytes = payload === undefined ? undefined : attempt(() => decodeBase64(payload));
   if (bytes === undefined) return undefined;
   const text = decodeText(bytes, 0, bytes.length).replace(/\n$/, "");
   const end = [name, text].some(looksLikeFlag) ? ["--"] : [];

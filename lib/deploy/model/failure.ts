@@ -12,7 +12,7 @@ export type Cause = Of<typeof CAUSE>;
 export interface Failure {
   readonly cause: Cause;
   readonly text: string;
-  /** True if a `prepare` command failed. Not a {@linkcode Cause}, because older members don't know new causes. */
+  /** True if a `prepare` command failed. Not a {@linkcode Cause}, because it is saved in a field of its own. */
   readonly isRefusal?: boolean;
   /** True if the version has no signature that the host accepts. */
   readonly isSignatureRejected?: boolean;
@@ -22,8 +22,8 @@ export interface Failure {
 
 const TEXT_LENGTH_MAX = 512;
 
-/** Released versions match these texts in records and results, as does {@linkcode causeOf}, so don't reword them. */
-export const LEGACY_TEXTS = {
+/** The previous release and records/migrations.ts match these texts, so don't reword them. */
+export const FIXED_TEXTS = {
   ended: "the agent has ended during the run",
   away: "it has not returned from its restart",
   killed: "killed",
@@ -32,17 +32,7 @@ export const LEGACY_TEXTS = {
   relapse: "it has passed at first",
 } as const;
 
-/** Versions 1.3.0 and 1.4.0 don't store or send a cause, so it has to be inferred from the text. */
-const LEGACY_CAUSES: readonly (readonly [Cause, RegExp])[] = [
-  ["ended", new RegExp(`^${LEGACY_TEXTS.ended}$`)],
-  ["away", new RegExp(`^${LEGACY_TEXTS.away}`)],
-  ["killed", new RegExp(`^${LEGACY_TEXTS.killed} (by|from) `)],
-  ["checks", new RegExp(`^${checkTimeoutText("\\S+", LEGACY_TEXTS.check)} `)],
-  ["replaced", new RegExp(`^${LEGACY_TEXTS.replaced}$`)],
-  ["relapse", new RegExp(`^${LEGACY_TEXTS.relapse}`)],
-];
-
-export const AGENT_ENDED: Failure = { cause: "ended", text: LEGACY_TEXTS.ended };
+export const AGENT_ENDED: Failure = { cause: "ended", text: FIXED_TEXTS.ended };
 
 export function failureOf(text: string, cause: Cause = "other"): Failure {
   return { cause, text: text.slice(0, TEXT_LENGTH_MAX) };
@@ -50,10 +40,10 @@ export function failureOf(text: string, cause: Cause = "other"): Failure {
 
 /** Describes a failure on a host whose run had already succeeded. */
 export function relapseOf(text: string): Failure {
-  return failureOf(`${LEGACY_TEXTS.relapse}, but now ${text}`, "relapse");
+  return failureOf(`${FIXED_TEXTS.relapse}, but now ${text}`, "relapse");
 }
 
-/** The message for health checks that did not pass in time. As with {@linkcode LEGACY_TEXTS}, don't reword it. */
+/** The message for health checks that did not pass in time. As with {@linkcode FIXED_TEXTS}, don't reword it. */
 export function checkTimeoutText(timeout: string, reason: string): string {
   return `after ${timeout}, ${reason}`;
 }
@@ -61,9 +51,4 @@ export function checkTimeoutText(timeout: string, reason: string): string {
 /** The message for a service that had a health check before a run, but no longer does. */
 export function lostServiceText(service: string): string {
   return `the service '${service}' no longer has a check. If that is intended, omit it from the handler's 'services' key`;
-}
-
-/** The cause of a stored or received failure, even if it comes from a version without causes. */
-export function causeOf({ cause, failure }: { readonly cause?: Cause; readonly failure: string }): Cause {
-  return cause ?? LEGACY_CAUSES.find(([, pattern]) => pattern.test(failure))?.[0] ?? "other";
 }

@@ -1,4 +1,4 @@
-/** Schemas for the replies that tell clients which application versions are deployed or retained. See deploy.md. */
+/** Schemas for the replies that tell clients which application versions are deployed. See deploy.md. */
 import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { RESULT } from "./phases.ts";
@@ -6,19 +6,10 @@ import { LABEL, ROLLOUT_VIEW, VERSION, VERSION_FIELDS } from "./progress.ts";
 
 const NAMES = listOf(TEXT);
 
-const RETAINED_VALUE = objectOf({
-  name: TEXT,
-  payload: described(TEXT, "In base64."),
-  from: described(TEXT, "The member that sent it."),
-  atMs: described(NUMBER, "When it was sent, by the sender's clock, in milliseconds since the Unix epoch."),
-});
-export const RETAINED = objectOf({ values: listOf(RETAINED_VALUE) });
-export type RetainedValue = Of<typeof RETAINED_VALUE>;
-
-/** `unknown` is for the runs of older agents. */
+/** `unknown` is for runs that were restored from a cursor backup. */
 export const TRIGGER = oneOf("rollout", "catch-up", "event", "unknown");
 
-/** `version` and `payload` are missing if the run was made by an older agent that did not record them. */
+/** `version` and `payload` are missing if the run was restored from a cursor backup that does not have them. */
 export const RUN_FIELDS = {
   ...VERSION_FIELDS,
   files: described(TEXT, "The ID of its file set, if any."),
@@ -30,7 +21,7 @@ export const RUN_FIELDS = {
   ageMs: described(NUMBER, "The time since the run began."),
   failedAgeMs: described(
     NUMBER,
-    "The time since the run failed. Only for failed runs. Version 1.4.0 omits it.",
+    "The time since the run failed. Only for failed runs.",
   ),
   hasNotBegun: described(
     FLAG,
@@ -102,7 +93,7 @@ export type LastRelease = Of<typeof LAST_RELEASE>;
 
 const DEPLOYMENT = objectOf({
   name: TEXT,
-  runs: described(listOf(RUN_GROUP), "Newest first. Runs on older agents have no version."),
+  runs: described(listOf(RUN_GROUP), "Newest first. A run has no version if its record was lost."),
   retained: described(VERSION, "Missing if no value is retained."),
   catchingUp: described(NAMES, "The hosts that have a handler with 'retained'."),
   withoutRun: described(NAMES, "The hosts with a 'retained' handler that have not run it yet."),
@@ -118,7 +109,7 @@ export const DEPLOYED = objectOf({
   ),
   down: described(NAMES, "The failed members."),
   silent: described(NAMES, "The live members that did not answer."),
-  older: described(NAMES, "The members that are older than version 1.4.0 and cannot report deployments."),
+  older: described(NAMES, "The members that cannot report deployments, such as HashiCorp's agents."),
   cut: described(
     NAMES,
     "The members with too many event names to fit in one reply. Request a single name instead.",

@@ -4,14 +4,7 @@ import { identityOf, labelOf, type Versioned } from "./version_identity.ts";
 
 export { requesterText };
 
-/** The length of the hash that is shown in place of a long payload. */
-export const HASH_DIGITS = 16;
 const USER_LENGTH_MAX = 64;
-
-/** True if a version is the hash of its payload. Any other version is the payload itself. */
-export function isHashedVersion(version: string): boolean {
-  return new RegExp(`^sha256:[0-9a-f]{${HASH_DIGITS}}$`).test(version);
-}
 
 /** Truncates the user name that a client claims. */
 export function userOf(claim: string): string {

@@ -43,8 +43,8 @@ export type RunPhase =
 export type TargetPhase = RunPhase | "pending" | "returning" | "observing" | "unknown";
 
 /**
- * The step that a host reports to its leader. `unknown` means that the host has no such run. Don't add steps: version
- * 1.3.0 treats an unrecognized step as the end of the run.
+ * The step that a host reports to its leader. `unknown` means that the host has no such run. Add phases instead of
+ * steps, because a leader treats an unrecognized step as the end of the run.
  */
 export const REPORTED_STEP = oneOf("draining", "running", "checking", "ok", "failed", "unknown");
 export type ReportedStep = Of<typeof REPORTED_STEP>;

@@ -16,9 +16,9 @@
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { FILES_MAX, isFileName } from "../../transfer/file_set.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { SENDER_LENGTH_MAX } from "./entry.ts";
+import { SENDER_LENGTH_MAX } from "../../retained/entry.ts";
 import { RESULT } from "./phases.ts";
-import { isValidRevision, REVISION, type Revision, REVISION_FIELD } from "./revision.ts";
+import { isValidRevision, REVISION, type Revision, REVISION_FIELD } from "../../retained/revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "./version_identity.ts";
 
 /** A release lists its targets only if the combined length of their names is within this limit. */
@@ -40,7 +40,7 @@ export const RELEASE_FIELDS = {
   from: TEXT,
   /** Identifies the affected hosts, even if they are down or have lost their records. Omitted if there are too many. */
   targets: listOf(TEXT),
-  /** True if the targets were selected with `-tag` or `-node`. Older leaders omit this field. */
+  /** True if the targets were selected with `-tag` or `-node`. Missing in old records. */
   isSelection: FLAG,
   /**
    * True if `-keep-files` changed or withdrew the release when its turn came. This record then replaces the original
@@ -49,18 +49,18 @@ export const RELEASE_FIELDS = {
   isAmended: FLAG,
   /** True if the leader refused to start the release. Rollbacks ignore withdrawn releases. */
   isWithdrawn: FLAG,
-  /** The files given with `-file`. Missing for events, and from leaders before version 1.7.0. */
+  /** The files given with `-file`. Missing for events, and in old records. */
   namedFiles: listOf(TEXT),
-  /** True if the rollout used `-retain`. Missing for events, and from leaders before version 1.8.0. */
+  /** True if the rollout used `-retain`. Missing for events, and in old records. */
   retains: FLAG,
   /**
    * The selected members that were down, had left or did not answer. Missing if there are too many, and whenever
    * `retains` is missing.
    */
   away: listOf(TEXT),
-  /** The ID of the set that `-keep-files` took files from, or "". Missing from leaders before version 1.9.0. */
+  /** The ID of the set that `-keep-files` took files from, or "". Missing in old records. */
   keptFrom: TEXT,
-  /** The `namedFiles` that are the same in the set with the ID `from`. Members before version 1.10.0 drop this field. */
+  /** The `namedFiles` that are the same in the set with the ID `from`. */
   unchanged: objectOf({ from: TEXT, names: listOf(TEXT) }),
 };
 export const OPTIONAL_RELEASE_FIELDS = [
@@ -104,11 +104,11 @@ export type KnownRelease = Of<typeof KNOWN_RELEASE>;
 
 /** The details of a run that matter for a rollback. */
 export const PAST_RUN = objectOf({
-  /** Missing if an older agent ran the handler without recording the run. */
+  /** Missing if the run was restored from a cursor backup. */
   version: TEXT,
   payload: TEXT,
   files: TEXT,
-  /** Missing from members before version 1.6.0. */
+  /** Missing in old records. */
   revision: REVISION_FIELD,
   intent: INTENT,
   state: RESULT,
@@ -219,7 +219,7 @@ export function changesGoodVersion(
 
 /**
  * Builds the most complete record of a release from the members' copies. The copies can differ: a host that accepts no
- * files doesn't know an event's file set, and older agents don't record the newer fields.
+ * files doesn't know an event's file set, and old records lack some fields.
  */
 export function bestRecord<
   T extends Pick<

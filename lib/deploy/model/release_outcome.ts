@@ -5,7 +5,7 @@
  */
 import { FLAG, listOf, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { areFew, isValidMark, ROLLBACK_MARK, type RollbackMark } from "./release.ts";
-import type { Revision } from "./revision.ts";
+import type { Revision } from "../../retained/revision.ts";
 import type { VersionIdentity } from "./version_identity.ts";
 
 /**
@@ -26,13 +26,13 @@ export const RELEASE_OUTCOME = objectOf({
   hosts: listOf(TEXT),
   /** The hosts on which a release failed, or which a stopped release did not reach. Omitted if there are too many. */
   failedHosts: listOf(TEXT),
-  /** True if something other than failures stopped the release. Version 1.7.0 would reject a new `kind` for this. */
+  /** True if something other than failures stopped the release. */
   wasStopped: FLAG,
   /** True for a success without `-tag` or `-node`. A missing `hosts` does not prove that: it may have been too long. */
   isForAll: FLAG,
   /**
    * The hosts that were already failing before a rollback, for unrelated reasons. Missing if there are too many, and
-   * before version 1.9.0.
+   * in old records.
    */
   alreadyFailing: listOf(TEXT),
 }, ["hosts", "failedHosts", "wasStopped", "isForAll", "alreadyFailing"]);

@@ -1,13 +1,13 @@
 /** Defines a client's rollout request, validates it, and converts it to rollout settings. */
 import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, type Schema, TEXT } from "../../base/schema.ts";
-import { encodePayload } from "./entry.ts";
+import { encodePayload } from "../../retained/entry.ts";
 import { userOf } from "./labels.ts";
 import { AUTO, type CheckedOptions, type Option, OPTIONS, type SentOptions } from "./options.ts";
-import { versionOf } from "./payload_version.ts";
+import { versionOf } from "../../retained/payload_version.ts";
 import { KEPT_FILES } from "./progress.ts";
 import type { RollbackMark } from "./release.ts";
-import { REVISION, type Revision } from "./revision.ts";
+import { REVISION, type Revision } from "../../retained/revision.ts";
 import { decodeIdentityKey, identityKey, identityOf } from "./version_identity.ts";
 
 /** What a rollout and a rollback have in common. */

@@ -1,10 +1,13 @@
 /**
- * Defines a request to deploy a version on one host. A request is created by a rollout, by an event, or when the host
+ * This folder contains the types, schemas and messages shared by clients and the rest of the deployment code. Its
+ * modules hold no state and never contact other members. Start with this file and phases.ts.
+ *
+ * This file defines a request to deploy a version on one host. A request is created by a rollout, by an event, or when the host
  * catches up on a version that it missed.
  */
-import type { RetainedEntry } from "./entry.ts";
+import type { RetainedEntry } from "../../retained/entry.ts";
 import type { Intent } from "./release.ts";
-import type { Revision } from "./revision.ts";
+import type { Revision } from "../../retained/revision.ts";
 
 /** A request to run the handlers for an event name. */
 export interface RunRequest {
@@ -13,14 +16,14 @@ export interface RunRequest {
   /** In base64. */
   readonly payload: string;
   readonly lTime: string;
-  /** Undefined for an event sent by an older agent. */
+  /** Undefined for an event sent by a HashiCorp agent. */
   readonly revision: Revision | undefined;
   /** The user and the member that sent the request. Each is "" if unknown. */
   readonly by: string;
   readonly from: string;
   /** The ID of the file set that the leader specified. */
   readonly files?: string;
-  /** Why the leader started the run. Missing from leaders before version 1.6.0. */
+  /** Why the leader started the run. Only for a rollout. */
   readonly intent?: Intent;
   /** True for an event that was still queued for its handler when the agent stopped. */
   readonly isRestored?: boolean;

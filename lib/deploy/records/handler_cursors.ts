@@ -8,7 +8,7 @@
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { hashScript } from "../../handlers/saved_records.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import type { Revision } from "../model/revision.ts";
+import type { Revision } from "../../retained/revision.ts";
 import type { HandlerCursor, NameRecord } from "./record.ts";
 
 /** Maximum number of cursors per event name. The least recently updated cursor is dropped first. */
@@ -33,7 +33,7 @@ function handlerKeyOf(handler: EventHandler): HandlerKey {
 
 /** The newest deployment that counts as started for a handler. @param configured all handlers for the name. */
 export function positionOf(
-  { cursors, older }: NameRecord,
+  { cursors, restored }: NameRecord,
   handler: EventHandler,
   configured: readonly EventHandler[],
 ): Position | undefined {
@@ -52,7 +52,7 @@ export function positionOf(
   const siblings = cursors.filter((cursor) =>
     own.isRetained && cursor.isRetained && cursor.tags === own.tags
   );
-  const revision = handler.retained ? older?.any : older?.all;
+  const revision = handler.retained ? restored?.any : restored?.all;
   return newestOf([
     ...inherited.length > 0 ? inherited : siblings,
     ...revision ? [{ revision, lTime: "0" }] : [],
@@ -60,8 +60,8 @@ export function positionOf(
 }
 
 /** The newest deployment for which any handler has started. */
-export function newestRevision({ cursors, older }: NameRecord): Revision | undefined {
-  return newestOf([...cursors, ...older ? [{ revision: older.any }] : []])?.revision;
+export function newestRevision({ cursors, restored }: NameRecord): Revision | undefined {
+  return newestOf([...cursors, ...restored ? [{ revision: restored.any }] : []])?.revision;
 }
 
 /** Advances these handlers' cursors. Never moves a cursor backwards. */

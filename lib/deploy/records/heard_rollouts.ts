@@ -2,12 +2,12 @@
  * Keeps a list of recent rollouts that started on at least one host.
  *
  * Planning a rollback reads every member's list, to tell rollouts from rollbacks, and to find a rollout that has no
- * release record, even if all its hosts are down. Serf 1.5.0 agents keep no release history, so they depend on the list.
+ * release record, even if all its hosts are down.
  */
 import type { Clock } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import { NAME_BYTES_MAX, SENDER_LENGTH_MAX } from "../model/entry.ts";
+import { NAME_BYTES_MAX, SENDER_LENGTH_MAX } from "../../retained/entry.ts";
 import type { HeardRollout, LeaseMessage } from "../peers/calls.ts";
 
 const HEARD = objectOf({

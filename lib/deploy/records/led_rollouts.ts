@@ -4,7 +4,7 @@
  */
 import { FLAG, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import { REVISION } from "../model/revision.ts";
+import { REVISION } from "../../retained/revision.ts";
 
 const PREFIX = "leads ";
 

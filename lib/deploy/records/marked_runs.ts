@@ -1,9 +1,9 @@
 /** Works out which deployments in this host's history were rolled back. Also trims the history when it is full. */
 import { isGoodRun, isMarkedBy, type PastRun, type RollbackMark } from "../model/release.ts";
-import { versionIn } from "../model/entry.ts";
+import { versionIn } from "../../retained/entry.ts";
 import { GOOD_VERSIONS_MAX } from "../model/kept_versions.ts";
 import { isSameVersion, type RecordedRun } from "./record.ts";
-import { withIntents } from "./older_runs.ts";
+import { withIntents } from "./inferred_intents.ts";
 
 export const RUNS_MAX = 20;
 

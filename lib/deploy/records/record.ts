@@ -7,12 +7,12 @@
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../transfer/file_set.ts";
-import { versionIn } from "../model/entry.ts";
+import { versionIn } from "../../retained/entry.ts";
 import { CAUSE } from "../model/failure.ts";
 import { type RunSummary, TRIGGER } from "../model/inventory.ts";
 import { RESULT } from "../model/phases.ts";
 import { INTENT } from "../model/release.ts";
-import { REVISION, REVISION_FIELD } from "../model/revision.ts";
+import { REVISION, REVISION_FIELD } from "../../retained/revision.ts";
 import { LIMIT_FIELDS } from "../peers/calls.ts";
 
 /** The newest deployment for which one handler has started. See handler_cursors.ts. */
@@ -39,16 +39,13 @@ const RESTART = objectOf({
 });
 export type Restart = Of<typeof RESTART>;
 
-/**
- * A run as stored in `SNAPSHOT.deployed`. Version 1.4.0 must still be able to read that file, so add new fields to
- * {@linkcode RUN_EXTRAS} instead.
- */
+/** A run as stored in `SNAPSHOT.deployed`. The fields in {@linkcode RUN_EXTRAS} are stored in another file. */
 const RUN = objectOf({
   /** A sequence number, counted separately for each event name. */
   id: NUMBER,
   /** Missing for an event that is not part of the deployment sequence. */
   revision: REVISION_FIELD,
-  /** Base64-encoded. Missing if an older agent performed the run. */
+  /** Base64-encoded. Missing if the run was restored from a cursor backup. */
   payload: TEXT,
   by: TEXT,
   from: TEXT,
@@ -72,7 +69,7 @@ const RUN = objectOf({
 export const RUN_EXTRAS = objectOf({
   cause: CAUSE,
   files: FILE_SET,
-  /** Missing if the run was started by an agent or leader older than 1.6.0. See older_runs.ts. */
+  /** Missing in old records. See inferred_intents.ts. */
   intent: INTENT,
   /** Orders an event that has no revision relative to the releases. */
   eventRevision: storedAs("eventPlace", REVISION),
@@ -102,11 +99,11 @@ export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 export const NAME_RECORD = objectOf({
   name: TEXT,
   cursors: storedAs("marks", listOf(HANDLER_CURSOR)),
-  /** The cursors from version 1.3.0. `any` applies to `retained` handlers, and `all` to the other handlers. */
-  older: objectOf({ any: REVISION, all: REVISION }, ["all"]),
+  /** The cursors from cursor_backup.ts. `any` applies to `retained` handlers, and `all` to the other handlers. */
+  restored: storedAs("older", objectOf({ any: REVISION, all: REVISION }, ["all"])),
   /** Oldest first. */
   runs: listOf(RUN),
-}, ["older"]);
+}, ["restored"]);
 export type NameRecord = Omit<Of<typeof NAME_RECORD>, "runs"> & { readonly runs: readonly RecordedRun[] };
 
 export function isOver({ state }: Pick<RecordedRun, "state">): boolean {

@@ -4,9 +4,10 @@ import type { Clock, Logger, Storage } from "../../base/ports.ts";
 import { FLAG, listOf, objectOf, type Of, readStored, TEXT, toStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { LineFile, type LineFormat } from "../../support/line_file.ts";
-import { isLamportTime } from "../model/entry.ts";
-import { isValidRevision } from "../model/revision.ts";
+import { isLamportTime } from "../../retained/entry.ts";
+import { isValidRevision } from "../../retained/revision.ts";
 import { type MarkedRun, markRuns, withinLimit } from "./marked_runs.ts";
+import { withCause } from "./migrations.ts";
 import { isOver, NAME_RECORD, type NameRecord, type RecordedRun } from "./record.ts";
 import { ReleaseLog } from "./release_log.ts";
 import { RunExtras } from "./run_extras.ts";
@@ -43,7 +44,7 @@ const FORMAT: LineFormat<Line> = {
   write: (line) => "node" in line ? line : toStored(NAME_RECORD, line),
   subject: "The records of deployments",
   damageText: "The runs recorded on the damaged lines are lost",
-  // Only plain events rely on this delayed flush. If the agent is killed first, the notes in older_agents.ts still show
+  // Only plain events rely on this delayed flush. If the agent is killed first, cursor_backup.ts still shows
   // that the events ran.
   flushMs: 500,
 };
@@ -103,7 +104,9 @@ export class Records {
     for (const line of isForeign ? [] : lines) {
       if ("name" in line) this.#merge(line, (runs) => this.#extras.stillKept(line.name, runs));
     }
-    for (const record of this.#extras.restore(this.all)) this.#set(record);
+    for (const record of this.#extras.restore(this.all)) {
+      this.#set({ ...record, runs: record.runs.map(withCause) });
+    }
     if (this.#host === host) return;
     this.#file?.outdate();
     void this.save();
@@ -139,7 +142,7 @@ export class Records {
     const ended = old && this.#endedAs(old);
     if (run !== undefined && ended !== undefined && !isOver(run)) this.#replaced.set(run, ended);
     this.#merge(line, (runs) => withinLimit(runs, this.releases.of(record.name).marks));
-    this.#extras.noteKept(this.of(record.name));
+    this.#extras.saveKept(this.of(record.name));
     this.#file?.append([line]);
     if (run !== undefined) this.#extras.put(record.name, run);
     this.#options.onChanged(this.of(record.name));
@@ -244,7 +247,7 @@ export class Records {
 
   #remove(name: string): void {
     this.#extras.forget(this.of(name), []);
-    this.#extras.noteKept({ name, cursors: [], runs: [] });
+    this.#extras.saveKept({ name, cursors: [], runs: [] });
     this.#bytes -= this.#bytesOf(this.#names.get(name));
     this.#names.delete(name);
   }

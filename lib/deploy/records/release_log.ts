@@ -27,7 +27,7 @@ import {
   type ReleaseOutcome,
   revisionOfOutcome,
 } from "../model/release_outcome.ts";
-import { isSameRevision, type Revision } from "../model/revision.ts";
+import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import { identityOf, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
 import type { Turn } from "../peers/calls.ts";
 import { newestOf } from "./handler_cursors.ts";

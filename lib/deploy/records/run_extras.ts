@@ -1,6 +1,5 @@
 /**
- * Stores the deployment record fields that older agents do not understand. These fields are kept in a separate file,
- * `SNAPSHOT.extra`.
+ * Stores the fields of a run that belong in `SNAPSHOT.extra`, where the previous release looks for them too.
  */
 import { listOf, NUMBER, objectOf, toStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
@@ -11,7 +10,7 @@ const PREFIX = "run ";
 const KEPT_PREFIX = "runs of ";
 const IDS = listOf(NUMBER);
 /**
- * `atMs` is the run's start time. It distinguishes the run from any later run to which an older agent gave the same ID.
+ * `atMs` is the run's start time. It distinguishes the run from a later run with the same ID.
  */
 const VALUE = objectOf({ atMs: NUMBER, fields: RUN_EXTRAS });
 
@@ -51,12 +50,12 @@ export class RunExtras {
    * Saves the IDs of the runs that a record keeps, unless they are simply the most recent runs. The records file may
    * still contain lines for dropped runs, which must not be loaded again without their extra fields.
    */
-  noteKept({ name, runs }: NameRecord): void {
+  saveKept({ name, runs }: NameRecord): void {
     const hasGap = runs.length > 0 && runs.at(-1)!.id - runs[0]!.id >= runs.length;
     this.#file.set(KEPT_PREFIX + name, hasGap ? runs.map(({ id }) => id) : undefined);
   }
 
-  /** Selects the runs to keep when loading the records file. An older agent may have added runs since `noteKept`. */
+  /** Selects the runs to keep when loading the records file. Runs may have been added since `saveKept`. */
   stillKept(name: string, runs: readonly RecordedRun[]): RecordedRun[] {
     const ids = this.#file.get(KEPT_PREFIX + name, IDS) ?? [];
     const later = runs.filter(({ id }) => id > (ids.at(-1) ?? 0)).slice(-RUNS_MAX);

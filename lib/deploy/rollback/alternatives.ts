@@ -6,7 +6,7 @@ import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { PresentVersion } from "../model/progress.ts";
 import { belongsTo, byRevision, isGoodRun, type KnownRelease, type PastRun } from "../model/release.ts";
-import type { Revision } from "../model/revision.ts";
+import type { Revision } from "../../retained/revision.ts";
 import {
   distinct,
   identityKey,

@@ -3,7 +3,7 @@ import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { byRevision, type KnownRelease, type RollbackMark } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
-import { isSameRevision } from "../model/revision.ts";
+import { isSameRevision } from "../../retained/revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, isRunning, lastRunOf, quoted, Refusal, undoneBy } from "./history.ts";
 import type { LeftOut } from "./left_out.ts";

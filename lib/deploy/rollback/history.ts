@@ -16,7 +16,7 @@ import {
   type RollbackMark,
 } from "../model/release.ts";
 import type { ReleaseOutcome } from "../model/release_outcome.ts";
-import { hashRevision, isSameRevision, type Revision } from "../model/revision.ts";
+import { hashRevision, isSameRevision, type Revision } from "../../retained/revision.ts";
 import { versionText } from "../model/run_text.ts";
 import {
   distinct,
@@ -37,14 +37,10 @@ export interface MemberHistory {
   /** Oldest first. */
   readonly runs: readonly PastRun[];
   readonly releases: readonly KnownRelease[];
-  /** Members before version 1.7.0 record none. */
-  readonly outcomes?: readonly ReleaseOutcome[];
-  /** The rollouts that started deploying to a host, including rollouts whose leaders don't record releases. */
+  readonly outcomes: readonly ReleaseOutcome[];
+  /** The rollouts that started deploying to a host, including any that have no release record. */
   readonly heard: readonly HeardRollout[];
-  /**
-   * The releases that this member is leading and that have not been stopped. Older leaders don't report their releases,
-   * so their targets do it for them.
-   */
+  /** The releases that this member is leading and that have not been stopped. */
   readonly running: readonly Revision[];
   /** Whether the member has a handler that sets `retained`, and whether it has one that sets `files`. */
   readonly hasRetained: boolean;
@@ -53,8 +49,8 @@ export interface MemberHistory {
   readonly isCurrent: boolean;
   /** True if `only_if` has skipped a deployment since the member's last run. */
   readonly wasSkipped: boolean;
-  /** True if the member has a snapshot. Undefined for members before version 1.6.0. */
-  readonly isSaved?: boolean;
+  /** True if the member has a snapshot. */
+  readonly isSaved: boolean;
 }
 
 export interface DeploymentHistory {
@@ -85,7 +81,7 @@ export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[]
       ...[...hosts.values()].flatMap(listOf),
       ...others.flatMap(listOf).map((release) => ({ ...release, isTarget: false })),
     ]);
-  // Hosts can disagree about an older leader's deployment: a host sees a rollback if it had the version before, and a
+  // Hosts can disagree about a deployment in old records: a host sees a rollback if it had the version before, and a
   // release otherwise. Only rollouts appear in `heard`, so if no member heard of the deployment, it was a rollback.
   const heardStamps = new Set(
     [...hosts.values(), ...others].flatMap(({ heard }) => heard.map(({ stamp }) => stamp)),
@@ -98,7 +94,7 @@ export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[]
   const recorded = collect(({ releases }) => releases).filter(({ revision, isWithdrawn }) =>
     !isWithdrawn && !rollbacks.has(hashRevision(revision))
   );
-  // Older leaders don't record releases. Count their rollouts, unless the version already has a revision elsewhere.
+  // Old records have no releases. Count their rollouts, unless the version already has a revision elsewhere.
   const ordered = distinct([...recorded, ...runs.filter(({ revision }) => revision)].map(identityOf));
   const heard = collect(({ heard }) =>
     heard.map(({ stamp, ...rollout }) => ({ ...rollout, revision: { stamp, log: 0, number: 0 } }))

@@ -6,7 +6,7 @@
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isMarkedBy, type KnownRelease } from "../model/release.ts";
 import { isRollbackOutcome, type ReleaseOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
-import { isSameRevision, type Revision } from "../model/revision.ts";
+import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import { identityOf, isCompatible, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
 import { concerning, type DeploymentHistory, releasesOf } from "./history.ts";
 
@@ -45,7 +45,7 @@ function joinOutcomes({ hosts, others }: DeploymentHistory): KnownOutcome[] {
   });
 }
 
-/** True for events and for releases led by agents before version 1.7.0. Newer leaders always record `namedFiles`. */
+/** True for events and for releases in old records. A leader always records `namedFiles`. */
 export function getsNoOutcome({ namedFiles }: KnownRelease): boolean {
   return namedFiles === undefined;
 }

@@ -180,7 +180,7 @@ function markHosts(history: DeploymentHistory, mark: RollbackMark): MarkedHost[]
 
 /**
  * Marks left by an earlier rollback don't make a host roll back, unless this rollback repeats the earlier one. Only a
- * recorded rollback shows which release it undid, so marks from older leaders still count.
+ * recorded rollback shows which release it undid, so marks in old records still count.
  * @returns a predicate for rolled-back runs, which is true if the run's mark should be ignored.
  */
 function leftOverTest(

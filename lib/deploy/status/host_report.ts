@@ -12,8 +12,7 @@ import { countedChecks, countedServices } from "../host/counted_checks.ts";
 import { checkedBy, drainedBy } from "../host/handler_scope.ts";
 import type { Host } from "../host/host.ts";
 import type { HostState } from "../host/host_state.ts";
-import { versionIn } from "../model/entry.ts";
-import { causeOf } from "../model/failure.ts";
+import { versionIn } from "../../retained/entry.ts";
 import { isGoodRun } from "../model/release.ts";
 import { begunRuns, isSameVersion } from "../records/record.ts";
 
@@ -82,7 +81,7 @@ export class HostReport {
     const { runs } = this.#host.records.of(name);
     const last = runs.at(-1);
     if (last?.state !== "failed" || last.payload === undefined) return undefined;
-    const passedAtMs = causeOf(last) === "checks" ? this.#passingSinceMs(name) : undefined;
+    const passedAtMs = last.cause === "checks" ? this.#passingSinceMs(name) : undefined;
     return {
       version: versionIn({ payload: last.payload }).version,
       atMs: last.atMs,

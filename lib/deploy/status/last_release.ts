@@ -1,7 +1,7 @@
 /** Determines the latest release for an event name by combining the members' replies. */
 import type { LastRelease } from "../model/inventory.ts";
 import { bestRecord, byRevision } from "../model/release.ts";
-import { isSameRevision } from "../model/revision.ts";
+import { isSameRevision } from "../../retained/revision.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import type { ToldRelease } from "../peers/calls.ts";
 

@@ -26,7 +26,7 @@ export interface BrokenRun {
   readonly failure: string;
   /** Defined only if the event is retained, and the host is behind or has a broken version. */
   readonly retained: FailedRun | undefined;
-  /** Not reported by agents older than 1.6.0. */
+  /** Undefined if the report has no room for this event. */
   readonly details: RunFailure | undefined;
 }
 

@@ -39,7 +39,7 @@ export interface SurveyedRuns {
 
 export interface SurveyedDeployment {
   readonly name: string;
-  /** Members older than 1.6.0 don't track releases. */
+  /** Undefined if no member has a record of a release. */
   readonly release: SurveyedRelease | undefined;
   /** Newest first. */
   readonly runs: readonly SurveyedRuns[];

@@ -72,7 +72,7 @@ export function removedHandlers(facts: ReportIndex): Remark[] {
   return sharedRemarks("handler-removed", remarks);
 }
 
-/** The names of the deployments whose handlers are running on a host. Agents older than 1.4.0 don't report them. */
+/** The names of the deployments whose handlers are running on a host. */
 export function runningNames({ deployed = [] }: AgentReport): string[] {
   return deployed.filter(({ state }) => state === "running").map(({ name }) => name);
 }

@@ -1,4 +1,5 @@
-/** Finds agents whose clock or timing settings differ from the rest of the cluster. */
+/** Finds agents whose clock, timing settings or release differ from the rest of the cluster. */
+import { isBefore, OLDEST_SUPPORTED } from "../../version.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { type Difference, findDifference } from "../difference.ts";
 import type { Finding } from "../finding.ts";
@@ -9,6 +10,8 @@ import { durationText, listNames } from "../../base/human_text.ts";
  * The reports in a diagnosis are written within seconds of each other, so a gap above this means that a clock is wrong.
  */
 const CLOCK_MS_MAX = 60_000;
+/** The maximum number of lines in the evidence of a finding. */
+const VERSIONS_MAX = 8;
 
 export function wrongClocks(facts: ReportIndex): Finding[] {
   const known = facts.reports.filter(({ writtenAtMs }) => writtenAtMs > 0);
@@ -76,8 +79,7 @@ export function otherTimings({ reports }: ReportIndex): Finding[] {
   const names: string[] = [];
   let hasMajority = true;
   for (const timing of TIMINGS) {
-    // Skip agents that already differ. They could form a false majority, because older agents report only the probe
-    // timeout.
+    // Skip agents that already differ. They could form a false majority for the next timing.
     const difference = differenceIn(timing, reports.filter(({ name }) => !names.includes(name)));
     if (difference === undefined) continue;
     names.push(...difference.members);
@@ -108,4 +110,27 @@ function evidenceOf(timing: Timing, reports: readonly AgentReport[]): string[] {
   return groups.map(({ value, names }) =>
     `${timing.subject} is ${timing.textOf(value)} on ${listNames(names)}.`
   );
+}
+
+/** Finds agents whose release is too old to share a cluster with this one. */
+export function unsupportedVersions({ reports }: ReportIndex): Finding[] {
+  // The report that the client builds for a HashiCorp agent has no version.
+  const old = reports.filter(({ version }) => version !== "" && isBefore(version, OLDEST_SUPPORTED));
+  if (old.length === 0) return [];
+  const namesOf = (some: readonly AgentReport[]) => some.map(({ name }) => name).sort();
+  return [{
+    code: "version-unsupported",
+    severity: "warning",
+    text:
+      `${listNames(namesOf(old))} ${
+        old.length === 1 ? "runs" : "run"
+      } a version before ${OLDEST_SUPPORTED}, ` +
+      "so deployments and this diagnosis may not work there.",
+    evidence: Array.from(
+      Map.groupBy(old, ({ version }) => version),
+      ([version, same]) => `Version ${version} is running on ${listNames(namesOf(same))}.`,
+    ).slice(0, VERSIONS_MAX),
+    advice: "Upgrade and restart the agents on these hosts.",
+    members: namesOf(old),
+  }];
 }

@@ -15,11 +15,8 @@ const SLOW_HANDLER_MS = 5_000;
  * Deployments are expected to be slow, so a running deployment gets this higher limit as long as no events are waiting.
  */
 const SLOW_DEPLOYMENT_MS = 600_000;
-/** Two timestamps for the same moment can differ by this much in a report. */
-const SAME_RUN_MS = 1_000;
 const PREVENTION =
   "To prevent this, give the handler a `timeout`, or have it run slow tasks in the background.";
-const RECOVERED = "Its last run succeeded. This warning clears ten minutes after the failure.";
 
 /** Finds failing or slow event handlers, slowest first. */
 export function handlers(facts: ReportIndex): Finding[] {
@@ -66,7 +63,7 @@ export function refusedRollouts(facts: ReportIndex): Remark[] {
   return sharedRemarks("rollout-refused", remarks);
 }
 
-/** Agents older than 1.6.0 report only the handler's program, not the event. */
+/** Names the handler by its event, or by its program if the event is unknown. */
 function subjectOf({ command }: HandlerReport, event: string | undefined): string {
   return event ? `${HANDLER_PREFIX}\`${event}\`` : `The event handler \`${command}\``;
 }
@@ -75,13 +72,9 @@ function isRecent({ writtenAtMs }: AgentReport, atMs: number): boolean {
   return atMs > 0 && writtenAtMs - atMs <= RECENT_MS;
 }
 
-/** The latest recent failure with no success since. If the agent doesn't report events, any recent failure counts. */
-function openFailure(
-  report: AgentReport,
-  { failedEvent, unresolved, error, failedAtMs }: HandlerReport,
-): HandlerReport["unresolved"] {
-  const failure = failedEvent === undefined ? { event: "", error, atMs: failedAtMs } : unresolved;
-  return failure && isRecent(report, failure.atMs) ? failure : undefined;
+/** The latest recent failure with no success since. */
+function openFailure(report: AgentReport, { unresolved }: HandlerReport): HandlerReport["unresolved"] {
+  return unresolved && isRecent(report, unresolved.atMs) ? unresolved : undefined;
 }
 
 function runningMsOf({ writtenAtMs }: AgentReport, { runningSinceMs }: HandlerReport): number {
@@ -100,26 +93,20 @@ function failureFindings(facts: ReportIndex, report: AgentReport, handler: Handl
   const failure = openFailure(report, handler);
   if (failure === undefined) return [];
   const { event, error } = failure;
-  const { runs, failures, lastLine, failedEvent, failedAtMs, endedAtMs } = handler;
+  const { runs, failures, lastLine, failedEvent, failedAtMs } = handler;
   // Don't repeat an error that a failed deployment's finding already shows.
-  const isTold = brokenRuns(facts, report).some((run) =>
-    event === "" ? handler.wasDeployment && run.failure.includes(error) : event === `user:${run.name}`
-  );
-  if (isTold || refusedRuns(facts, report).some(({ name }) => event === `user:${name}`)) return [];
-  const hasRecovered = event === "" && endedAtMs - failedAtMs > SAME_RUN_MS;
-  const hasLine = lastLine !== undefined && (failedEvent ?? "") === event;
+  const deployments = [...brokenRuns(facts, report), ...refusedRuns(facts, report)];
+  if (deployments.some(({ name }) => event === `user:${name}`)) return [];
+  const hasLine = lastLine !== undefined && failedEvent === event;
   return [{
     code: "handler-failed",
     severity: "warning",
-    text: `${subjectOf(handler, event)} ${hasRecovered ? "has failed" : "is failing"} on ${
-      facts.describe(report.name)
-    }: ${error}.`,
+    text: `${subjectOf(handler, event)} is failing on ${facts.describe(report.name)}: ${error}.`,
     evidence: [
       `${failures} of ${runs} runs failed, most recently ${
         durationText(report.writtenAtMs - failedAtMs)
       } ago.`,
       ...hasLine ? [`Last line of output: ${lastLine}`] : [],
-      ...hasRecovered ? [RECOVERED] : [],
     ],
     advice: "To see the handler's output, follow the agent's debug log: `serf monitor -log-level=debug`.",
     members: [report.name],

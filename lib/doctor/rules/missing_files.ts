@@ -78,7 +78,7 @@ function lostSets(facts: ReportIndex): LostSet[] {
   return [...Map.groupBy(all, ({ files }) => files).values()].flatMap((same) => {
     const set = same.find(({ isRetained }) => isRetained) ?? same[0]!;
     const reports = hostsOf(facts, set.name).map((member) => facts.reportOf(member));
-    // Older agents don't report their file sets, and newer agents report only two of them.
+    // An agent reports only two of its file sets.
     const mayHaveIt = (report: AgentReport) =>
       (installationOn(report, set.name)?.takesFiles ?? true) && !same.some(({ member }) =>
         member === report.name

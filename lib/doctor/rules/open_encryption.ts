@@ -43,15 +43,6 @@ export function openEncryption({ reports }: ReportIndex): Finding[] {
   }];
 }
 
-/** Names the agents that have a key, but do not report how they use it. @returns undefined if there are none. */
-export function uncheckedEncryption(reports: readonly AgentReport[]): string | undefined {
-  const names = reports.filter((report) => encryptionOf(report) === "unknown").map(({ name }) => name).sort();
-  if (names.length === 0) return undefined;
-  return `Could not check whether encryption is enforced on ${
-    listNames(names)
-  }: older versions do not report that.`;
-}
-
 /** Finds agents whose key any user on the host can read. That is the default, so it is only a remark. */
 export function readableKeys({ reports }: ReportIndex): Remark[] {
   const members = reports.filter(({ isKeyReadable }) => isKeyReadable).map(({ name }) => name).sort();

@@ -112,7 +112,7 @@ export function refusedStrangers(facts: ReportIndex): Remark[] {
 export function loopbackMembers(facts: ReportIndex): Conclusion {
   const refused = refusedLinks(facts, "loopback");
   const isLocal = (name: string) => isLoopbackAddress(facts.addressOf(name));
-  // There may be no refusal to go by: HashiCorp's agents and older versions accept a member with a loopback address,
+  // There may be no refusal to go by: HashiCorp's agents accept a member with a loopback address,
   // and the member itself refuses nothing.
   const across = facts.tests.filter(({ from, to }) => isLocal(from) !== isLocal(to));
   const testsOf = Map.groupBy(across, ({ from, to }) => isLocal(from) ? from : to);

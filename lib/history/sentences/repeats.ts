@@ -23,7 +23,7 @@ type Wording = (same: readonly Incident[], timeText: TimeText) => string;
 
 const WORDINGS: Readonly<Partial<Record<EntryKind, Wording>>> = {
   "handler-failed": (same, timeText) => {
-    // Older versions record one failure per minute, and don't count the rest.
+    // Old entries record one failure per minute, and don't count the rest.
     const times = timesText(same, timeText);
     const isExact = same.every(({ count }) => count !== undefined);
     const where = namesText(same.map(subjectOf));
@@ -106,7 +106,7 @@ function pauseText(pauses: readonly Incident[], what: string): string {
   return `${agentsText(names)} ${what}: ${process} suspended or starved of CPU time.`;
 }
 
-/** Older versions record a pause's duration only as text. */
+/** Old entries record a pause's duration only as text. */
 function lengthOf({ longestMs, detail }: Incident): number {
   const [figure, unit = ""] = detail.split(" ");
   return longestMs ?? (Number(figure) * UNITS_MS[unit]! || 0);

@@ -40,7 +40,7 @@ export interface PushPullHeader {
   nodes: number;
   userStateLen: number;
   join: boolean;
-  /** True if both sides may leave out events that can be fetched separately. Older agents ignore this field. */
+  /** True if both sides may leave out events that can be fetched separately. Standard members ignore this field. */
   isBrief?: boolean;
 }
 

@@ -7,7 +7,7 @@ import { lstatOrUndefined, writeAll } from "./file_writing.ts";
 import { ownDirectory } from "./new_files.ts";
 import { findOwnDirectory, isOwn, PRIVATE_DIRECTORY_MODE, restrictDirectory } from "./private_directory.ts";
 import { removeTree } from "./remove_tree.ts";
-import { encodeNote, findOtherUser, isNoteName, noteNameOf, readNote } from "./store_notes.ts";
+import { encodeMarker, findOtherUser, isMarkerName, markerNameOf, readMarker } from "./store_markers.ts";
 import { TemporaryDirectory } from "./temporary_directory.ts";
 import { absolutePath } from "./working_directory.ts";
 
@@ -121,18 +121,18 @@ export class DenoFileDisk implements FileDisk {
     );
   }
 
-  async readNote(): Promise<string> {
+  async readMarker(): Promise<string> {
     const path = this.#givenPath;
     const directory = path && await findOwnDirectory(path).catch(() => undefined);
-    return directory ? (await readNote(`${directory}/${noteNameOf(path)}`))?.text ?? "" : "";
+    return directory ? (await readMarker(`${directory}/${markerNameOf(path)}`))?.text ?? "" : "";
   }
 
-  async writeNote(text: string | undefined): Promise<void> {
+  async writeMarker(text: string | undefined): Promise<void> {
     const path = this.#givenPath;
     if (path === undefined || this.#isClosed) return;
-    const name = noteNameOf(path);
+    const name = markerNameOf(path);
     if (text === undefined) return await this.remove(name);
-    await this.write(name, encodeNote({ path, text }));
+    await this.write(name, encodeMarker({ path, text }));
     await this.sync(name);
     await this.syncDirectory();
   }
@@ -199,7 +199,7 @@ function roomIn({ blocks, bavail, bsize }: StatsFs): DiskRoom | undefined {
 async function readEntries(directory: string): Promise<DiskEntry[]> {
   const entries: DiskEntry[] = [];
   for await (const { name } of Deno.readDir(directory)) {
-    if (isNoteName(name)) continue;
+    if (isMarkerName(name)) continue;
     // This fails for a name that is not UTF-8.
     const info = await lstatOrUndefined(Deno, `${directory}/${name}`);
     const type = info?.isFile ? "file" : info?.isDirectory ? "directory" : "other";

@@ -45,7 +45,7 @@ export interface FileDisk {
   /** For messages. */
   readonly path: string;
   /**
-   * Call this method first. The result omits notes.
+   * Call this method first. The result omits markers.
    * @throws {Error} if the directory, or a link to it, belongs to a user that is not trusted.
    */
   list(): Promise<DiskEntry[]>;
@@ -68,13 +68,13 @@ export interface FileDisk {
    * @throws {Error} naming an entry that could not be removed, after removing everything that could.
    */
   remove(name: string): Promise<void>;
-  /** The text of this agent's note in the directory; "" if it has none. Works before {@linkcode list}. Never rejects. */
-  readNote(): Promise<string>;
+  /** The text of this agent's marker in the directory; "" if it has none. Works before {@linkcode list}. Never rejects. */
+  readMarker(): Promise<string>;
   /**
-   * Replaces and syncs this agent's note, which also tells other agents that it stores file sets here. Pass undefined
-   * to remove the note.
+   * Replaces and syncs this agent's marker, which also tells other agents that it stores file sets here. Pass undefined
+   * to remove the marker.
    */
-  writeNote(text: string | undefined): Promise<void>;
+  writeMarker(text: string | undefined): Promise<void>;
   /** The path through which another agent stores file sets in this directory; undefined if there is no such agent. */
   findOtherUser(): Promise<string | undefined>;
   /** Infinity if the OS does not report it. */

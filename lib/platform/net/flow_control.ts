@@ -58,7 +58,7 @@ export async function writeWithCredits(
   share.endWrite();
 }
 
-/** @returns false if the client has closed the connection instead, as version 1.5.0 does. */
+/** @returns false if the client has closed the connection instead. */
 export async function readReceipt(conn: Connection): Promise<boolean> {
   return await conn.read(new Uint8Array(RECEIPT.length)) !== null;
 }

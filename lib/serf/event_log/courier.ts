@@ -149,7 +149,7 @@ export class Courier {
   }
 
   #chooseKeeper(): MemberRecord | undefined {
-    const isIdle = ({ name, isModern }: MemberRecord) => isModern && !this.#running.has(name);
+    const isIdle = ({ name, isExtended }: MemberRecord) => isExtended && !this.#running.has(name);
     const keeper = this.#peers.get(this.#keeper) ?? this.#peers.sample(1, isIdle)[0] ??
       this.#peers.sample(1)[0];
     this.#keeper = keeper?.name;
@@ -270,7 +270,7 @@ export class Courier {
     this.#relays.flush();
     this.#keeper = this.#peers.sample(
       1,
-      ({ name, isModern }) => isModern && name !== failed && !this.#running.has(name),
+      ({ name, isExtended }) => isExtended && name !== failed && !this.#running.has(name),
     )[0]?.name;
     this.#sendDatagrams(this.#unconfirmed.filter(({ end }) => end > this.#sent));
     this.#fresh.length = 0;

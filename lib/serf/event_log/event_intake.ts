@@ -43,9 +43,9 @@ export class EventIntake {
     this.#parts = parts;
   }
 
-  /** True if this node advertises support for the event log. If not, the node behaves like an older agent. */
-  get isModern(): boolean {
-    return this.#engine.table.get(this.#engine.localName)?.isModern === true;
+  /** True if this node advertises support for the event log. If not, the node behaves like a standard member. */
+  get isExtended(): boolean {
+    return this.#engine.table.get(this.#engine.localName)?.isExtended === true;
   }
 
   /**
@@ -55,13 +55,13 @@ export class EventIntake {
    */
   onGossip(event: UserEventMessage, message: Uint8Array): EventVerdict | undefined {
     const { broadcasts, clock } = this.#engine;
-    if (event.id === undefined || message.length > EVENT_BYTES_MAX || !this.isModern) {
+    if (event.id === undefined || message.length > EVENT_BYTES_MAX || !this.isExtended) {
       const result = this.#onUnnumbered("gossip", event, false);
       if (result === "new") broadcasts.passOn("event", message);
       return result;
     }
     this.#onNumbered(event, message, clock.nowMs(), Infinity);
-    // Rebroadcast the event even if this node already fetched it, because older agents cannot fetch and rely on gossip.
+    // Rebroadcast the event even if this node already fetched it, because standard members cannot fetch and rely on gossip.
     this.#gossipOnce(event.id);
     return undefined;
   }
@@ -77,7 +77,7 @@ export class EventIntake {
     // Long events are announced rather than passed on, so a long event must have come straight from its sender.
     const isLong = broadcasts.isLong(message.length);
     const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !isLong;
-    if (hasRoom || !table.isAllModern) broadcasts.passOn("event", message);
+    if (hasRoom || !table.isAllExtended) broadcasts.passOn("event", message);
     else this.#parts.spreader.announce(log, isLong ? "sender" : "other");
   }
 
@@ -88,8 +88,8 @@ export class EventIntake {
    */
   onCopy(lTime: LamportTime, copy: BufferedEvent, isLevel: boolean): void {
     const { name, payload, numbered = Numbered.no } = copy;
-    const id = this.isModern ? copy.id : undefined;
-    const hasNumber = id !== undefined || numbered !== Numbered.no && this.isModern;
+    const id = this.isExtended ? copy.id : undefined;
+    const hasNumber = id !== undefined || numbered !== Numbered.no && this.isExtended;
     const isDone = id !== undefined && this.#parts.store.get(id.log)?.lacks(id.number) === false;
     const isInLog = hasNumber && !isDone && !(numbered === Numbered.copy && isLevel);
     const event = { lTime, name, payload, coalesce: false, ...id && { id } };
@@ -140,9 +140,7 @@ export class EventIntake {
       floor.onDated({ atMs: nowMs - ageMs, lTime: event.lTime });
       const log = this.#onNumbered(event, message, nowMs - ageMs, slackMs);
       if (log !== undefined && log !== grown.at(-1)) grown.push(log);
-      if (groups > 0 && this.#engine.options.relaysEvents) {
-        relayed.push({ ...event.id, isNew: log !== undefined });
-      }
+      if (groups > 0) relayed.push({ ...event.id, isNew: log !== undefined });
     }
     if (relayed.length > 0) this.#onRelayed(received, relayed);
     if (this.#lacksStamp && stamp > 0) newest.onSkipped(stamp);

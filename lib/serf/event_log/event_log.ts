@@ -214,7 +214,7 @@ export class EventLog {
    */
   summary(isWhole = false): Uint8Array {
     const { floor: { cluster }, store: { digest, listedDigest } } = this.#parts;
-    return this.intake.isModern
+    return this.intake.isExtended
       ? encodeSummary({ cluster, digest, ...isWhole && { listedDigest } })
       : NO_BYTES;
   }
@@ -223,7 +223,7 @@ export class EventLog {
   onSummary(name: string, bytes: Uint8Array): void {
     const { floor, store, fetcher, spreader } = this.#parts;
     const theirs = readSummary(bytes);
-    if (theirs === undefined || !this.intake.isModern) return;
+    if (theirs === undefined || !this.intake.isExtended) return;
     if (floor.cluster === 0 || store.size === 0 && theirs.listedDigest === 0) floor.adopt(theirs.cluster);
     const differs = !store.isLevelWith(theirs) &&
       (theirs.listedDigest !== undefined || spreader.isWorthComparing());
@@ -243,7 +243,7 @@ export class EventLog {
     const hasEvents = events.some((slot) => slot !== null);
     floor.onPushPull({ lTime, cluster, listsThisNode, hasEvents, join });
     if (!isSet && store.lacking.size > 0) fetcher.hurry(false);
-    if (log === undefined || !this.intake.isModern) return;
+    if (log === undefined || !this.intake.isExtended) return;
     this.onSummary(log.name, log.summary);
     // If the cluster has no ID yet, send a request to the other member. Any request makes the receiver assign an ID.
     if (floor.cluster === 0 && join !== "none") fetcher.compare(log.name);

@@ -12,10 +12,10 @@ import type { LogParts } from "./log_parts.ts";
 /** The timeout for handing events over to other members. */
 const HAND_OVER_MS = 2_000;
 /**
- * The maximum number of older agents that this node sends its pending events to at shutdown. Any remaining agents get
+ * The maximum number of standard members that this node sends its pending events to at shutdown. Any remaining agents get
  * the events through periodic push/pulls.
  */
-const OLDER_MEMBERS_MAX = 16;
+const STANDARD_MEMBERS_MAX = 16;
 
 export class EventSender {
   readonly #engine: SerfEngine;
@@ -51,7 +51,7 @@ export class EventSender {
   ): UserEventMessage {
     const event = this.create(name, payload, coalesce);
     this.#parts.delivery.runAfter(() =>
-      this.#intake.isModern ? this.#sendNumbered(event, done) : this.#sendPlain(event, done)
+      this.#intake.isExtended ? this.#sendNumbered(event, done) : this.#sendPlain(event, done)
     );
     return event;
   }
@@ -69,15 +69,15 @@ export class EventSender {
     });
     this.#handOvers.add(limit);
     clock.arm(limit, HAND_OVER_MS);
-    // Older agents cannot fetch events, so send them the events in a push/pull. A push/pull covers the last 512 ticks
+    // Standard members cannot fetch events, so send them the events in a push/pull. A push/pull covers the last 512 ticks
     // of the Lamport clock.
-    const isOlder = !this.#intake.isModern;
-    const older = this.#queued > 0
-      ? peers.sample(OLDER_MEMBERS_MAX, ({ isModern }) => isOlder || !isModern)
+    const isStandard = !this.#intake.isExtended;
+    const standard = this.#queued > 0
+      ? peers.sample(STANDARD_MEMBERS_MAX, ({ isExtended }) => isStandard || !isExtended)
       : [];
-    let pending = older.length + 1;
+    let pending = standard.length + 1;
     const onEnd = () => void (--pending === 0 && limit.onTimer());
-    for (const { address } of older) memberlist.pushPullWith(address, false, onEnd);
+    for (const { address } of standard) memberlist.pushPullWith(address, false, onEnd);
     courier.handOver(onEnd);
   }
 
@@ -98,7 +98,7 @@ export class EventSender {
       throw new SizeLimitError(`user event exceeds configured limit of ${bytesMax} bytes before encoding`);
     }
     // The Lamport clock wraps to 0 after 2^64-1, so an identical event may already exist with the same Lamport time.
-    // Older agents would drop the new event as a duplicate, so advance the clock until the event is unique.
+    // Standard members would drop the new event as a duplicate, so advance the clock until the event is unique.
     while (eventBuffer.has(eventClock.time, name, payload)) eventClock.increment();
     const event = { lTime: eventClock.time, name, payload, coalesce };
     encodeUserEvent(this.#writer.reset(), event);
@@ -136,7 +136,7 @@ export class EventSender {
     const { clock, localName, random } = this.#engine;
     const { newest, fetcher: { ownLog } } = this.#parts;
     // Start a new log in either of these cases:
-    // - The current log has been idle for so long that agents running version 1.2.0 would have discarded it.
+    // - The current log has been idle for so long that other members no longer list it as active.
     // - The current log was corrupted by a forged message with a higher event number.
     const isUsable = ownLog !== undefined && ownLog.isActive && ownLog.head === this.#number;
     this.#number = isUsable ? this.#number + 1 : 1;

@@ -190,7 +190,7 @@ export class Fetcher {
     const { all } = this.#engine.table;
     const name = attempt % 2 === 1 ? peers.senderOf(log) : all[(attempt / 2) % all.length]!.name;
     return this.#idle(name) ??
-      peers.sample(1, (other) => other.isModern && !this.#running.has(other.name))[0];
+      peers.sample(1, (other) => other.isExtended && !this.#running.has(other.name))[0];
   }
 
   /**

@@ -27,8 +27,8 @@ export interface Partner {
   /** The latest Lamport time that the peer has seen. */
   readonly lTime: LamportTime;
   /**
-   * The peer's cluster ID. The value is 0 if the ID is not known yet, or undefined if the peer runs an older Serf
-   * version.
+   * The peer's cluster ID. The value is 0 if the ID is not known yet, or undefined if the peer is a standard
+   * member.
    */
   readonly cluster: number | undefined;
   /** True if this node was already in the peer's member list. */
@@ -75,7 +75,7 @@ export class Floor implements FloorState {
   }
 
   /**
-   * The Lamport time cutoff for events that come from older agents or from push/pulls. Events up to this time are
+   * The Lamport time cutoff for events that come from standard members or from push/pulls. Events up to this time are
    * skipped.
    *
    * Lamport times wrap around, so a permanent cutoff would eventually block new events. The cutoff is therefore cleared
@@ -185,10 +185,10 @@ export class Floor implements FloorState {
     // before restarting is never a newcomer.
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
     const isNewcomer = !hasEvents && this.#joinedMs > -Infinity;
-    // A newcomer skips the other cluster's recent events, unless a member runs an older Serf version. Older versions do
+    // A newcomer skips the other cluster's recent events, unless there is a standard member. Those members do
     // not report when an event was sent. Without that information, skipping old events would also drop new ones sent
     // during the few seconds that it takes to detect a merge.
-    if (isNewcomer && table.isAllModern) this.#skipRing(merge.lTime);
+    if (isNewcomer && table.isAllExtended) this.#skipRing(merge.lTime);
     this.#move(cluster, merge);
     return true;
   }
@@ -239,8 +239,8 @@ export class Floor implements FloorState {
     this.#began = { atMs, wallMs: clock.wallMs() - (nowMs - atMs) };
     this.#joinedMs = nowMs;
     this.replays ||= join !== "skips" && options.replayOnReturn;
-    // Skip the events that the peer already has. As an exception, a cluster's founder accepts them all if the peer runs
-    // an older Serf version, because older versions do not report when an event was sent.
+    // Skip the events that the peer already has. As an exception, a cluster's founder accepts them all if the peer is
+    // a standard member, because those members do not report when an event was sent.
     if (!(isFounder && cluster === undefined && hasEvents)) this.#skipRing(lTime);
     // Let other members fetch the latest events that this node sent before joining. The limit is `eventBuffer` events.
     for (const log of this.#anchored().filter(({ id }) => isWrittenBy(id, localName))) {

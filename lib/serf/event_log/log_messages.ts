@@ -149,7 +149,7 @@ export interface LogMessage {
   joinedTime: LamportTime;
   /** The highest timestamp that the sender has seen on any coalescing event. Set only in replies. */
   stamp: number;
-  /** The ID of the sender's current log, or {@linkcode NO_LOG}. Set only in replies, and never by version 1.2.0. */
+  /** The ID of the sender's current log, or {@linkcode NO_LOG}. Set only in replies. */
   own: number;
   /**
    * The number of relay groups, if the receiver should forward the events to its group. Otherwise
@@ -269,7 +269,7 @@ export interface Summary {
   readonly digest: number;
   /**
    * Like `digest`, but also covers logs that have been idle longer (see LISTED_MS in log_store.ts). Sent only in
-   * push/pulls. Version 1.2.0 does not send it.
+   * push/pulls.
    */
   readonly listedDigest?: number;
 }

@@ -31,14 +31,14 @@ export class Peers {
     const { table, memberlist, localName } = this.#engine;
     if (name === undefined || name === localName || memberlist.liveNode(name) === undefined) return undefined;
     const member = table.get(name);
-    return member?.isModern ? member : undefined;
+    return member?.isExtended ? member : undefined;
   }
 
   /**
    * Picks up to `count` live peers at random.
    * @param accept a filter. By default, only members that support the event log are picked.
    */
-  sample(count: number, accept = (member: MemberRecord) => member.isModern): MemberRecord[] {
+  sample(count: number, accept = (member: MemberRecord) => member.isExtended): MemberRecord[] {
     const { table, memberlist: { nodes }, localName, random } = this.#engine;
     const chosen: MemberRecord[] = [];
     // The node list is already shuffled regularly, so it is enough to start at a random index.

@@ -82,7 +82,7 @@ export class PositionFile implements EventJournal {
 
   /**
    * @param onSaved called with the saved Lamport time once the position file is on disk. The snapshot waits for this
-   *   call to avoid getting ahead of the position file. Only a snapshot written by an older Serf version can be ahead.
+   *   call to avoid getting ahead of the position file. Only a snapshot written by a standard member can be ahead.
    */
   constructor(
     engine: SerfEngine,

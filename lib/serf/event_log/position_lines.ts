@@ -3,6 +3,7 @@
  * followed by one line of JSON per change. An incomplete line is ignored. See the section "The snapshot file"
  * (interfaces.md 5).
  */
+import { parseJson } from "../../base/json.ts";
 import { NUMBER_MAX } from "../events/event_messages.ts";
 
 export const POSITIONS_HEADER = "serf-events 1\n";
@@ -110,13 +111,8 @@ const OPTIONAL_FIELDS: Readonly<Record<string, Check>> = {
 };
 
 function parseLine(text: string): PositionLine | undefined {
-  let line;
-  try {
-    line = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  const isValid = isLamportTime(line?.clock) &&
+  const line = Object(parseJson(text));
+  const isValid = isLamportTime(line.clock) &&
     Object.entries(OPTIONAL_FIELDS).every(([key, check]) => line[key] === undefined || check(line[key]));
   return isValid ? line : undefined;
 }

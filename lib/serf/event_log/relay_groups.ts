@@ -60,7 +60,7 @@ export class RelayGroups {
 
   /** True if every live member supports relays. */
   get isSupported(): boolean {
-    return this.#engine.table.isAllModern && this.#roster.isSupported;
+    return this.#engine.table.isAllExtended && this.#roster.isSupported;
   }
 
   /** True if the cluster recently exceeded the rate limit. */
@@ -118,7 +118,7 @@ export class RelayGroups {
     );
     return this.#cached = {
       revision: table.revision,
-      peers: alive.filter(({ isModern, name }) => isModern && name !== localName)
+      peers: alive.filter(({ isExtended, name }) => isExtended && name !== localName)
         .map((member) => ({ member, hash: hashText(member.name) })),
       isSupported: alive.every(({ meta }) => extensionLevelOf(meta) >= ExtensionLevel.relays),
       nameBytesMax: alive.reduce(

@@ -16,7 +16,7 @@
  * Gossip also backs up the other routes:
  * - direct: while a live member is not answering the sender's pings, as in a hub-and-spoke network
  * - relayed: if a relay cannot serve its group, or many members missed the first copy (relay_receiver.ts)
- * - announced: while there are older agents, which cannot fetch events
+ * - announced: while there are standard members, which cannot fetch events
  */
 import type { SerfEngine } from "../engine.ts";
 import type { RelayGroups } from "./relay_groups.ts";
@@ -50,7 +50,7 @@ export class Routes {
   /** True if events are sent directly to every member, so that no one needs to pass them on. */
   get isDirect(): boolean {
     const { table, memberlist, options } = this.#engine;
-    return table.isAllModern && memberlist.aliveCount <= options.directMembersMax;
+    return table.isAllExtended && memberlist.aliveCount <= options.directMembersMax;
   }
 
   /** Call this once for each event. */
@@ -69,7 +69,7 @@ export class Routes {
     const isBurst = nowMs < this.#burstEndMs || broadcasts.depth("event") >= QUEUE_DEPTH_MAX;
     // Gossiping a long event takes several connections, so even one long event begins a burst.
     if (isBurst || isLong) this.#burstEndMs = nowMs + BURST_GAP_MS;
-    return { route: isBurst ? "announced" : "gossiped", isGossiped: !isBurst || !table.isAllModern };
+    return { route: isBurst ? "announced" : "gossiped", isGossiped: !isBurst || !table.isAllExtended };
   }
 
   #canRelay(event: LoggedEvent): boolean {

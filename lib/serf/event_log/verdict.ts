@@ -23,7 +23,7 @@ export interface FloorState extends Moment {
    */
   readonly earliestMs: number;
   /**
-   * The cutoff for events that come from a push/pull or an older agent. Events up to this Lamport time are skipped.
+   * The cutoff for events that come from a push/pull or a standard member. Events up to this Lamport time are skipped.
    *
    * After a `-replay` join or a cluster merge, the cutoff is earlier than `lTime`. This node then accepts past events
    * from push/pulls, although it does not request those events.
@@ -52,7 +52,7 @@ export interface Numbered extends Moment {
   readonly place: "done" | "follows" | "beforeMerge" | "first";
 }
 
-/** An event that is not stored in a log, because it was gossiped by an older agent or included in a push/pull. */
+/** An event that is not stored in a log, because it was gossiped by a standard member or included in a push/pull. */
 export interface Unnumbered {
   readonly way: "gossip" | "ring";
   readonly lTime: LamportTime;
@@ -60,7 +60,7 @@ export interface Unnumbered {
   readonly isInRing: boolean;
   /** True if this node can still fetch the same event from its sender's log. */
   readonly isInLog: boolean;
-  /** True if the event includes its log ID and sequence number. Version 1.2.0 omits them in push/pulls. */
+  /** True if the event includes its log ID and sequence number. */
   readonly hasId: boolean;
 }
 

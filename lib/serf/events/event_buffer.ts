@@ -11,10 +11,10 @@ import type { EventNumber } from "./event_messages.ts";
 
 /** Extra information stored for an event that has a sequence number in its sender's event log. */
 export interface Logged {
-  /** The event's position in the log. May be undefined, because version 1.2.0 omits the position in push/pulls. */
+  /** The event's position in the log. Undefined if a push/pull did not include it. */
   readonly id: EventNumber | undefined;
   /**
-   * The time until which members running version 1.2.0 can fetch the event, in monotonic milliseconds. Undefined if the
+   * The time until which a push/pull reports the event as `inLog`, in monotonic milliseconds. Undefined if the
    * event arrived only in a push/pull and is therefore not in an event log.
    */
   readonly untilMs: number | undefined;

@@ -43,7 +43,7 @@ export interface UserEventMessage {
   payload: Uint8Array | null;
   /** True if receivers can skip this event when there is a newer one with the same name. */
   coalesce: boolean;
-  /** The event's position in the sender's log. Older agents never set this field, but they forward it unchanged. */
+  /** The event's position in the sender's log. Standard members never set this field, but they forward it unchanged. */
   id?: EventNumber;
 }
 
@@ -79,7 +79,7 @@ export function writeId(writer: MsgpackWriter, id: EventNumber, hasStamp: boolea
   writer.string("ID").bytes(hasStamp ? idWithStamp : idAlone);
 }
 
-/** Reads the `ID` value from `input` into `event`. Ignores values in an unrecognized format, as older agents do. */
+/** Reads the `ID` value from `input` into `event`. Ignores values in an unrecognized format, as standard members do. */
 export function readId(
   reader: MsgpackReader,
   input: Uint8Array,

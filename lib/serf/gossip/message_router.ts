@@ -108,7 +108,7 @@ export class MessageRouter {
     if (message.length === 0) return null;
     this.#receivedBytes.record(message.length);
     try {
-      const isLog = message[0] === SerfMessageType.eventLog && this.#events.intake.isModern;
+      const isLog = message[0] === SerfMessageType.eventLog && this.#events.intake.isExtended;
       if (isLog) return this.#events.onMessage(message, isRequest);
       if (isRequest && message[0] === SerfMessageType.extension) return this.#extension.answer(message);
       this.#dispatch(message);

@@ -17,7 +17,7 @@ export const SerfMessageType = {
   relay: 9,
   /** Understood only by members that support the protocol extensions. */
   eventLog: 10,
-  /** Sent only over TCP, and only to members running version 1.3.0 or later. */
+  /** Sent only over TCP, and only to members that support it (see extension.ts). */
   extension: 11,
 } as const;
 export type SerfMessageType = typeof SerfMessageType[keyof typeof SerfMessageType];

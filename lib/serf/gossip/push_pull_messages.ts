@@ -43,7 +43,7 @@ export interface BufferedEvent {
   payload: Uint8Array | null;
   /** The event's status in the peer's event log. See {@linkcode Numbered} for the possible values. */
   numbered?: number;
-  /** The event's position in its sender's log. Version 1.2.0 does not send this field. */
+  /** The event's position in its sender's log. */
   id?: EventNumber | undefined;
 }
 
@@ -84,7 +84,7 @@ export interface PushPullState {
    */
   events: readonly (BufferedEvents | null)[];
   queryLTime: LamportTime;
-  /** A summary of the sender's event logs. Older agents neither send nor read this field. */
+  /** A summary of the sender's event logs. Standard members neither send nor read this field. */
   log?: LogState | undefined;
 }
 

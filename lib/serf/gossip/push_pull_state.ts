@@ -59,7 +59,7 @@ export class StateExchange {
   }
 
   get mayBeBrief(): boolean {
-    return this.#engine.table.isAllModern && !this.#events.takesCopies;
+    return this.#engine.table.isAllExtended && !this.#events.takesCopies;
   }
 
   /**

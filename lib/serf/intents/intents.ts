@@ -101,9 +101,9 @@ export class Intents {
     const { table } = this.#engine;
     const member = table.get(node);
     if (member === undefined) return this.#engine.onUnknownLeft(node);
-    // Trust the push/pull only if the cluster has no older agents. Check failed members too: just after a partition
+    // Trust the push/pull only if the cluster has no standard members. Check failed members too: just after a partition
     // heals, the peer that sent the push/pull may itself still be marked as failed.
-    const isExact = table.isAllModern && table.countOlder(MemberStatus.failed) === 0;
+    const isExact = table.isAllExtended && table.countStandard(MemberStatus.failed) === 0;
     if (member.returnIncarnation > 0 && !isExact) return;
     const isMissed = member.status === MemberStatus.failed && isExact;
     if (this.onLeave(lTime, node, false, LISTED_LEFT) && isMissed) this.#gossipLeave(lTime, node);

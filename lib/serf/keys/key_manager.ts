@@ -1,4 +1,5 @@
 /** Manages encryption keys across the cluster. See protocol.md D.7. */
+import { encodeBase64 } from "../../base/base64.ts";
 import { StateError, WireError } from "../../base/errors.ts";
 import { goBytes } from "../../base/go_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
@@ -11,7 +12,6 @@ import { SerfMessageType } from "../gossip/message_type.ts";
 import { defaultQueryTimeoutMs, type QuerySender } from "../queries/query_sender.ts";
 import { RepeatedQuery } from "../queries/repeated_query.ts";
 import { errorText } from "../../base/error_text.ts";
-import { encodeBase64 } from "../../base/go_base64.ts";
 
 /** The combined responses of all members to a key request. */
 export interface KeyResult {

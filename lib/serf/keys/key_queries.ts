@@ -1,6 +1,6 @@
 /** Answers the internal queries that change or list this node's keys. See protocol.md D.7 and interfaces.md 6.2. */
+import { encodeBase64 } from "../../base/base64.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
-import { encodeBase64 } from "../../base/go_base64.ts";
 import { KeyringError, WireError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";

@@ -12,7 +12,7 @@
  * - the names of deployments whose last run failed on this member (limited to deployments that the cluster retains so
  *   that offline hosts can catch up)
  *
- * The second array is omitted when empty, and versions before 1.5.0 ignore it.
+ * The second array is omitted when empty.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";

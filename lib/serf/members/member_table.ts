@@ -24,10 +24,11 @@ export class MemberRecord implements ListedMember {
   /** The encoded tags. */
   readonly meta: Uint8Array;
   /**
-   * True if the member supports the protocol extensions, such as direct queries. Older agents log an error for every
+   * True if the member supports the protocol extensions, such as direct queries. Otherwise, it is a _standard
+   * member_: a HashiCorp agent, or one that uses Serf protocol 2. HashiCorp's agents log an error for every
    * extension message. After a member restarts, this flag may be stale until the member's `alive` message arrives.
    */
-  readonly isModern: boolean = false;
+  readonly isExtended: boolean = false;
   readonly status: MemberStatus = MemberStatus.alive;
   readonly reason: StatusReason = ANNOUNCED;
   /** The Lamport time of the newest join or leave message about the member; 0 for none. */
@@ -93,7 +94,7 @@ export class MemberTable {
   /** Number of members, by status. */
   readonly #counts: number[] = [0, 0, 0, 0, 0];
   /** Number of members that do not support the protocol extensions, by status. */
-  readonly #olderCounts: number[] = [0, 0, 0, 0, 0];
+  readonly #standardCounts: number[] = [0, 0, 0, 0, 0];
   readonly #clock: Clock;
   readonly #observer: MemberObserver | undefined;
   readonly #onGone: (member: MemberRecord) => void;
@@ -141,14 +142,14 @@ export class MemberTable {
     return this.#counts[status]!;
   }
 
-  /** Number of members with this status that lack the protocol extensions ({@linkcode MemberRecord.isModern}). */
-  countOlder(status: MemberStatus): number {
-    return this.#olderCounts[status]!;
+  /** Number of members with this status that lack the protocol extensions ({@linkcode MemberRecord.isExtended}). */
+  countStandard(status: MemberStatus): number {
+    return this.#standardCounts[status]!;
   }
 
   /** True if every alive or leaving member, including the local node, supports the protocol extensions. */
-  get isAllModern(): boolean {
-    return this.countOlder(MemberStatus.alive) + this.countOlder(MemberStatus.leaving) === 0;
+  get isAllExtended(): boolean {
+    return this.countStandard(MemberStatus.alive) + this.countStandard(MemberStatus.leaving) === 0;
   }
 
   get(name: string): MemberRecord | undefined {
@@ -163,7 +164,7 @@ export class MemberTable {
    */
   add(node: NodeState, status: MemberStatus, statusTime: LamportTime): MemberRecord {
     assert(this.#byName.get(node.name) === undefined, "a member is added once");
-    const fields = { isModern: announcesExtensions(node), status, statusTime, revision: ++this.#revision };
+    const fields = { isExtended: announcesExtensions(node), status, statusTime, revision: ++this.#revision };
     const entry = Object.assign(new MemberRecord(node), fields);
     this.#byName.set(entry.name, entry);
     this.#tally(entry, 1);
@@ -178,7 +179,7 @@ export class MemberTable {
       address,
       versions,
       meta,
-      isModern: announcesExtensions(node),
+      isExtended: announcesExtensions(node),
       revision: ++this.#revision,
     };
     return this.#change(this.#entryOf(member), changes);
@@ -237,9 +238,9 @@ export class MemberTable {
     return changed;
   }
 
-  #tally({ status, isModern }: MemberRecord, change: 1 | -1): void {
+  #tally({ status, isExtended }: MemberRecord, change: 1 | -1): void {
     this.#counts[status]! += change;
-    if (!isModern) this.#olderCounts[status]! += change;
+    if (!isExtended) this.#standardCounts[status]! += change;
   }
 
   #listOf(status: MemberStatus): MemberRecord[] | undefined {

@@ -57,7 +57,7 @@ export class NodeEvents {
     if (member === undefined) return this.onJoin(node);
     const updated = table.refresh(member, node);
     // Member events do not include the extension level or service state, so skip the event if nothing else changed.
-    const hasChangedRest = updated.isModern !== member.isModern || !bytesEqual(member.meta, updated.meta);
+    const hasChangedRest = updated.isExtended !== member.isExtended || !bytesEqual(member.meta, updated.meta);
     const isHidden = hasChangedRest && hasSameTags(member.meta, updated.meta) &&
       member.address.equals(updated.address);
     if (!isHidden) memberEvents.updated(updated);

@@ -50,12 +50,11 @@ export function encodeMeta(
   protocol: number,
   copies: readonly ServiceCopy[] = [],
   failedRuns: readonly string[] = [],
-  relaysEvents = true,
 ): Uint8Array {
   const meta = encodeTags(tags, protocol);
   if (protocol < TAGS_PROTOCOL_MIN || meta.length >= META_BYTES_MAX) return meta;
   const news = encodeNews({ copies, failedRuns }, sorted(tags), META_BYTES_MAX - meta.length - 1);
-  return Uint8Array.of(...meta, relaysEvents ? ExtensionLevel.relays : ExtensionLevel.services, ...news);
+  return Uint8Array.of(...meta, ExtensionLevel.relays, ...news);
 }
 
 /** Returns the {@linkcode ExtensionLevel} that the metadata advertises, or 0 if there is none. */

@@ -147,7 +147,7 @@ export class QuerySender {
     const { table, memberlist, localName } = this.#engine;
     return named.size > 0 &&
       [localName, ...named].every((name) =>
-        table.get(name)?.isModern && memberlist.liveNode(name) !== undefined
+        table.get(name)?.isExtended && memberlist.liveNode(name) !== undefined
       );
   }
 

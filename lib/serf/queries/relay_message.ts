@@ -10,7 +10,7 @@ export interface RelayMessage {
   /** The destination IP address: 4 or 16 bytes. May be any length if the message is malformed. */
   ip: Uint8Array;
   port: number;
-  /** The destination node's name. Older agents leave it empty. */
+  /** The destination node's name. Standard members leave it empty. */
   destName: string;
   /** The Serf message to forward verbatim, starting with its type byte. Its contents are not validated. */
   inner: Uint8Array;

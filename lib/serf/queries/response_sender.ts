@@ -127,7 +127,7 @@ export class ResponseSender {
    * @param fault the error message, if the response could not be sent.
    */
   announce(target: ResponseTarget, fault?: string): void {
-    if (this.#engine.table.get(target.sourceNode)?.isModern !== true) return;
+    if (this.#engine.table.get(target.sourceNode)?.isExtended !== true) return;
     this.#notify(target, ResponseFlag.ack | ResponseFlag.announcement, fault);
   }
 

@@ -11,8 +11,8 @@
  * # abandoned: NAME       the search for this `alive` member has ended (missing_members.ts)
  * coordinate: ...         # ...               (ignored)
  * ```
- * Our additions are written as comments, so that HashiCorp's agents and our earlier versions ignore them. Each applies
- * until the member's next `alive` or `not-alive` line. Put new data on a new line: version 1.9.0 drops a `failed` line
+ * Our additions are written as comments, so that HashiCorp's agents ignore them. Each applies
+ * until the member's next `alive` or `not-alive` line. Put new data on a new line: a reader drops a `failed` line
  * that has an extra field.
  *
  * Every line must end with a newline. A crash can leave the last line unterminated, in which case the line is ignored.
@@ -28,7 +28,7 @@ export interface SnapshotState {
   readonly alive: Map<string, Address>;
   /** Failed members by name, with the most recent failure last. */
   readonly failed: Map<string, Address>;
-  /** When each member in `failed` failed, in milliseconds since the Unix epoch. Version 1.9.0 did not record this. */
+  /** When each member in `failed` failed, in milliseconds since the Unix epoch. Missing in old files. */
   readonly failedAtMs: Map<string, number>;
   /** The names in `alive` that this node itself has used. */
   readonly ownNames: Set<string>;

@@ -1,6 +1,6 @@
 /** The arguments of `deno task bench`. */
 import { resolve } from "node:path";
-import { parseOptions } from "../../support/arguments.ts";
+import { parseArgs } from "node:util";
 
 export interface BenchOptions {
   /** The path of the peer's executable, or its name on $PATH. By default, $HASHICORP_SERF or `/usr/bin/serf`. */
@@ -15,24 +15,24 @@ export interface BenchOptions {
   readonly only: readonly string[];
 }
 
-const USAGE = [
-  "--against PATH|NAME",
-  "--run-with-deno",
-  "--quick",
-  "--markdown",
-  "--only GROUP,...",
-];
+const OPTIONS = {
+  against: { type: "string" },
+  "run-with-deno": { type: "boolean", default: false },
+  quick: { type: "boolean", default: false },
+  markdown: { type: "boolean", default: false },
+  only: { type: "string" },
+} as const;
 
 /** Parses the arguments of `deno task bench`. @throws {Error} for an unknown argument, or a missing value. */
 export function parseBenchOptions(args: readonly string[]): BenchOptions {
-  const options = parseOptions(args, USAGE);
-  const valueOf = (name: string) => options.get(name)?.at(-1);
+  // `deno task bench -- --quick` passes the `--` on.
+  const { values } = parseArgs({ args: args.filter((arg) => arg !== "--"), options: OPTIONS });
   return {
-    against: valueOf("--against"),
-    runsWithDeno: options.has("--run-with-deno"),
-    isQuick: options.has("--quick"),
-    isMarkdown: options.has("--markdown"),
-    only: valueOf("--only")?.split(",") ?? [],
+    against: values.against,
+    runsWithDeno: values["run-with-deno"],
+    isQuick: values.quick,
+    isMarkdown: values.markdown,
+    only: values.only?.split(",") ?? [],
   };
 }
 

@@ -5,12 +5,10 @@
 import { existing, OURS } from "../../lab/binaries.ts";
 import { TransferHosts } from "../../lab/transfer/transfer_hosts.ts";
 import { CAN_MAKE_NETWORKS } from "../../lab/network/network_lab.ts";
-import { releasedSerf, RELEASES } from "../../../scripts/check/released.ts";
 import { equal, match, ok } from "../../support/assert.ts";
 
 const MB = 1_000_000;
 const SLOW_LINK = "rate 2mbit burst 16kb latency 2s";
-const OLDER = existing(releasedSerf(RELEASES["1.5.0"]));
 
 /** @param binaries the executable of each host. */
 function test(name: string, binaries, run) {
@@ -87,18 +85,5 @@ test(
   async (hosts, rollOut) => {
     await hosts.filter(0, `ip saddr ${hosts.addressOf(1)} tcp dport 7946 drop`);
     match(await rollOut(2), /to 2 hosts: done after[^]*^Done: 2 ok/m);
-  },
-);
-
-test("1.5.0 agents fetch files from current agents", [OURS, OLDER], async (_, rollOut) => {
-  match(await rollOut(10), /^Done: 1 ok/m);
-});
-
-test(
-  "current agents fetch files in a mixed cluster whose leader runs 1.5.0",
-  [OLDER, OURS, OLDER, OURS],
-  async (hosts, rollOut) => {
-    match(await rollOut(10), /^Done: 3 ok/m);
-    equal(await hosts.run(0, "grep -hi 'WARN.*files\\|ERR' agents/*.log || true"), "");
   },
 );

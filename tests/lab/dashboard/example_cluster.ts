@@ -7,6 +7,7 @@ import type { ClusterSource, MemberCoordinate, SourceEvent } from "../../../lib/
 import { type ServiceCopy, tagsOf } from "../../../lib/base/service_copy.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import type { Deployed } from "../../../lib/deploy/model/inventory.ts";
+import { RELEASE } from "../../../lib/version.ts";
 
 const MINUTE_MS = 60_000;
 const ROLES = ["web", "web", "web", "worker", "worker", "cache", "db"];
@@ -34,7 +35,7 @@ export function exampleCluster(size: number, nowMs: number): Example {
     report: {
       name: self.name,
       address: self.address,
-      version: "1.0.0",
+      version: RELEASE,
       startedAtMs: nowMs - 9 * 24 * 60 * MINUTE_MS,
       writtenAtMs: nowMs,
       healthScore: 0,
@@ -51,7 +52,7 @@ export function exampleCluster(size: number, nowMs: number): Example {
       checks: [],
     },
     coordinates: members.map(({ name }, index) => exampleCoordinate(name, index, random)),
-    diagnosis: { writtenAtMs: nowMs, findings: [], links: {} },
+    diagnosis: { writtenAtMs: nowMs, findings: [], links: {}, version: RELEASE },
   };
 }
 
@@ -73,7 +74,7 @@ function exampleMember(index: number, size: number, nowMs: number, random: Seede
     ...hasFailed && { reason: "web-fra-01 reported it, and nothing refuted that for 7.1 s" },
     tags: { dc, role, build: index % 5 === 0 ? "2026.12.2" : "2026.12.1" },
     protocol: 5,
-    version: index % 6 === 5 ? "" : "1.0.0",
+    version: index % 6 === 5 ? "" : RELEASE,
     failures,
     returns: isFlapping ? 7 : 0,
     refutations: isFlapping ? 3 : 0,

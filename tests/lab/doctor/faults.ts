@@ -1,5 +1,5 @@
 /** How the faults of `fault_list.ts` happen in a simulated cluster. */
-import { encodeBase64 } from "../../../lib/base/go_base64.ts";
+import { encodeBase64 } from "../../../lib/base/base64.ts";
 import type { Random } from "../../../lib/base/ports.ts";
 import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import type { Machine } from "./machine.ts";

@@ -1,7 +1,7 @@
 /** A simulated cluster of whole agents. Time is virtual, also for the promises of the agents. */
 import type { Address } from "../../../lib/base/address.ts";
 import { assert } from "../../../lib/base/assert.ts";
-import { encodeBase64 } from "../../../lib/base/go_base64.ts";
+import { encodeBase64 } from "../../../lib/base/base64.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";

@@ -32,7 +32,7 @@ export const CASES: readonly Case[] = [{
   },
 }, {
   name: "a member restarts three times with a snapshot and a join",
-  // HashiCorp's agents also lose events here. A simulated older member shares the correction of the join.
+  // HashiCorp's agents also lose events here. A simulated standard member shares the correction of the join.
   breach: "order",
   play(world) {
     const { cluster } = world;
@@ -51,8 +51,8 @@ export const CASES: readonly Case[] = [{
   play(world) {
     const { cluster } = world;
     const node = cluster.node(6);
-    // An older member without an event in its snapshot would return as a new member, and be owed nothing.
-    if (world.host(node).isOlder) world.send(cluster.node(0), "note");
+    // A standard member without an event in its snapshot would return as a new member, and be owed nothing.
+    if (world.host(node).isStandard) world.send(cluster.node(0), "note");
     cluster.runFor(2_000);
     world.kill(node);
     for (let i = 0; i < 700; i++) {

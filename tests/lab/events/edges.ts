@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 export interface Edge {
   readonly name: string;
   /** The number of members that begin with the rules of HashiCorp's agents. */
-  readonly older?: number;
+  readonly standard?: number;
   /** The number of events that members must report as missed. */
   readonly missed?: number;
   /** @param host the last member. */
@@ -115,9 +115,9 @@ export const EDGES: readonly Edge[] = [
   })),
   {
     name: "a new host sends events before it joins a cluster with an upgraded member",
-    older: 1,
+    standard: 1,
     play(world, host, seed) {
-      world.host(host).isOlder = false;
+      world.host(host).isStandard = false;
       restart(world, host);
       sendEarly(world, seed);
     },

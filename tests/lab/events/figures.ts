@@ -15,11 +15,11 @@ class Trial {
   readonly #counts = new Map<SimNode<SerfLife>, number>();
   #sent = 0;
 
-  /** @param isOlder true for members that follow the rules of HashiCorp's agents. */
-  constructor(seed: number, size: number, isOlder: boolean) {
+  /** @param isStandard true for members that follow the rules of HashiCorp's agents. */
+  constructor(seed: number, size: number, isStandard: boolean) {
     this.random = new SeededRandom(seed, "figures");
     this.cluster = new SerfCluster({ seed, size, checked: false, traced: false }, (node) => ({
-      memberlist: isOlder ? { delegateProtocol: 2 } : {},
+      memberlist: isStandard ? { delegateProtocol: 2 } : {},
       onEvent: ({ type }) => {
         if (type !== "user") return;
         this.#counts.set(node, (this.#counts.get(node) ?? 0) + 1);
@@ -60,8 +60,8 @@ class Trial {
 }
 
 /** One of ten members hears nothing during the gossip of an event. @returns the time from then until it has the event. */
-export function lastEventMs(seed: number, isOlder = false): number {
-  const trial = new Trial(seed, 10, isOlder);
+export function lastEventMs(seed: number, isStandard = false): number {
+  const trial = new Trial(seed, 10, isStandard);
   const { cluster } = trial;
   cluster.world.faults.cut(ANY_HOST, cluster.node(9).host);
   trial.send(0);
@@ -71,8 +71,8 @@ export function lastEventMs(seed: number, isOlder = false): number {
 }
 
 /** Three of seven members miss 1000 events. @returns the time from when all are alive until all have them. */
-export function partitionMs(seed: number, isOlder = false): number {
-  const trial = new Trial(seed, 7, isOlder);
+export function partitionMs(seed: number, isStandard = false): number {
+  const trial = new Trial(seed, 7, isStandard);
   const { cluster } = trial;
   cluster.partition([[0, 1, 2, 3], [4, 5, 6]]);
   for (let i = 0; i < 1_000; i++) {
@@ -85,8 +85,8 @@ export function partitionMs(seed: number, isOlder = false): number {
 }
 
 /** The times until all of ten members have an event, at one event a second. */
-export function singleEventsMs(seed: number, count: number, isOlder = false): number[] {
-  const trial = new Trial(seed, 10, isOlder);
+export function singleEventsMs(seed: number, count: number, isStandard = false): number[] {
+  const trial = new Trial(seed, 10, isStandard);
   return Array.from({ length: count }, (_, i) => {
     trial.send(i % 10);
     const ms = trial.timeUntilWhole(0.5);
@@ -111,9 +111,9 @@ export function costOf(
   count: number,
   perSecond: number,
   restMs: number,
-  isOlder = false,
+  isStandard = false,
 ): Cost {
-  const trial = new Trial(1, size, isOlder);
+  const trial = new Trial(1, size, isStandard);
   const { cluster } = trial;
   const bytesDuring = (action: () => void) => {
     const before = trial.bytes;

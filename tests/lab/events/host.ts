@@ -26,9 +26,7 @@ export class Host {
   skewMs = 0;
   wasSkewed = false;
   /** True if its next process follows the rules of HashiCorp's agents. */
-  isOlder = false;
-  /** False if its next process acts like version 1.8.0, which has no relays. */
-  relaysEvents = true;
+  isStandard = false;
   wasRolledBack = false;
   rejoinsAfterLeave = false;
   /** The last number of a cluster that it has had. */
@@ -63,7 +61,10 @@ export class Host {
   /** Begins the next process. */
   begin(nowMs: number): Life {
     this.#earlierTime = 0n;
-    this.life = new Life(this.#isRebuilt ? new Membership(this.name) : this.#continue(nowMs), this.isOlder);
+    this.life = new Life(
+      this.#isRebuilt ? new Membership(this.name) : this.#continue(nowMs),
+      this.isStandard,
+    );
     this.life.member.isUnsure ||= this.wasSkewed;
     this.life.hasTrueDates = !this.wasSkewed;
     this.#isRebuilt = this.#isPositionsCut = false;
@@ -82,10 +83,10 @@ export class Host {
     const ledger = this.#ledger;
     const options = { rejoinAfterLeave: this.rejoinsAfterLeave, warn: () => {}, onLeave: () => {} };
     const { state: { eventClock }, hasLeft } = replaySnapshot(this.snapshot.content, options);
-    const lines = this.isOlder ? [] : parsePositions(new TextDecoder().decode(this.positions.content));
+    const lines = this.isStandard ? [] : parsePositions(new TextDecoder().decode(this.positions.content));
     const hasPositions = lines.length > 0 && BigInt(lines.at(-1)!.clock) >= eventClock;
     // A file that lacks whole lines at its end is like one from an older image.
-    const isStale = this.#isPositionsCut || this.life.isOlder;
+    const isStale = this.#isPositionsCut || this.life.isStandard;
     if (hasPositions && isStale) {
       ledger.onUnsaved(this.life, () => true);
       member.old.clear();

@@ -36,7 +36,7 @@ export class Ledger {
   hasTrueClocks = true;
   readonly #isOrdered: boolean;
 
-  /** @param isOrdered false beside older members, where order, the newest event and exact reports are not promised. */
+  /** @param isOrdered false beside standard members, where order, the newest event and exact reports are not promised. */
   constructor(isOrdered: boolean) {
     this.#isOrdered = isOrdered;
   }
@@ -145,8 +145,8 @@ export class Ledger {
 
   /** What the running members lack, although they must get it. @param isAsked selects the pairs that are promised. */
   lacking(lives: readonly Life[], nowMs: number, isAsked: (life: Life, sent: Sent) => boolean): Breach[] {
-    // Nobody can fetch from an older member.
-    const holders = lives.filter(({ isOlder }) => this.#isOrdered || !isOlder);
+    // Nobody can fetch from a standard member.
+    const holders = lives.filter(({ isStandard }) => this.#isOrdered || !isStandard);
     const time = this.sent.reduce((time, { lTime }) => lTime > time ? lTime : time, 0n);
     const isWithin = (sent: Sent, ms: number) => nowMs - sent.atMs < ms || time - sent.lTime < RING_TIMES;
     const isHeld = (sent: Sent) =>
@@ -212,7 +212,7 @@ export class Ledger {
     if (skipped > 0 && !member.hasReported(name, total)) this.#breach("order", member, sent);
   }
 
-  /** An event that an older member has passed on has lost its number, so its delivery closes no gap. */
+  /** An event that a standard member has passed on has lost its number, so its delivery closes no gap. */
   #falseGap({ name }: Membership, count: number): void {
     if (this.#isOrdered) this.breaches.push({ kind: "false gap", text: `at ${name}: ${count} too many` });
   }

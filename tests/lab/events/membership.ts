@@ -39,7 +39,7 @@ export class Life {
   /** False if a wrong clock has dated the events in its file. */
   hasTrueDates = true;
 
-  constructor(readonly member: Membership, readonly isOlder: boolean) {}
+  constructor(readonly member: Membership, readonly isStandard: boolean) {}
 }
 
 /** What has run on a host. It outlasts a leave, but not the loss of both files. */

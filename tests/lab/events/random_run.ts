@@ -12,7 +12,7 @@ import type { Breach } from "./ledger.ts";
 import { EventWorld, type Node } from "./world.ts";
 
 const STEPS = 30;
-/** One of this number of runs has older members, a healthy network, and wrong clocks. */
+/** One of this number of runs has standard members, a healthy network, and wrong clocks. */
 const MIXED_EVERY = 5;
 const CALM_EVERY = 4;
 const SKEWED_EVERY = 3;
@@ -33,18 +33,16 @@ export interface RunResult {
   readonly story: readonly string[];
 }
 
-/** @param isAllOlder true to hold members that follow the old rules to the promise. */
-export function runEvents(seed: number, isAllOlder = false): RunResult {
-  return new Run(seed, isAllOlder).run();
+/** @param isAllStandard true to hold members that follow the old rules to the promise. */
+export function runEvents(seed: number, isAllStandard = false): RunResult {
+  return new Run(seed, isAllStandard).run();
 }
 
 /**
  * Large runs are slow, so half of the small runs lower the limit for direct events: to 0, or to just below their size.
- * A third of all runs are rolling upgrades from a version without relays.
  */
-function routingOf(seed: number, size: number): { directMembersMax: number; withoutRelays: number } {
-  const directMembersMax = size > 32 ? 32 : [0, size - 1, 32, 32][seed % 4]!;
-  return { directMembersMax, withoutRelays: [1, 0, 0, Math.min(size, 3), 0, 0, 2, 0, 0][seed % 9]! };
+function routingOf(seed: number, size: number): { directMembersMax: number } {
+  return { directMembersMax: size > 32 ? 32 : [0, size - 1, 32, 32][seed % 4]! };
 }
 
 class Run {
@@ -62,16 +60,16 @@ class Run {
   /** The member that was started last. */
   #latest: Node | undefined = undefined;
 
-  constructor(seed: number, isAllOlder: boolean) {
+  constructor(seed: number, isAllStandard: boolean) {
     const random = this.#random = new SeededRandom(seed, "events");
     const size = seed % LARGE_EVERY === 0 ? 33 : 3 + random.below(4);
-    const older = isAllOlder ? size : random.below(MIXED_EVERY) === 0 ? 1 + random.below(size - 2) : 0;
+    const standard = isAllStandard ? size : random.below(MIXED_EVERY) === 0 ? 1 + random.below(size - 2) : 0;
     this.#isCalm = random.below(CALM_EVERY) === 0;
     this.#isSkewed = random.below(SKEWED_EVERY) === 0;
-    this.#changesVersions = older > 0 && !isAllOlder;
-    this.#world = new EventWorld({ seed, size, older, isStrict: isAllOlder, ...routingOf(seed, size) });
+    this.#changesVersions = standard > 0 && !isAllStandard;
+    this.#world = new EventWorld({ seed, size, standard, isStrict: isAllStandard, ...routingOf(seed, size) });
     for (const node of this.#world.cluster.nodes) this.#world.host(node).rejoinsAfterLeave = this.#oneIn(2);
-    this.#tell(`${size} members, ${older} older, ${this.#isCalm ? "healthy" : "faulty"} network`);
+    this.#tell(`${size} members, ${standard} standard, ${this.#isCalm ? "healthy" : "faulty"} network`);
   }
 
   run(): RunResult {
@@ -95,7 +93,7 @@ class Run {
   #act(node: Node): void {
     const die = this.#random.below(60);
     if (die < 28) this.#send(node);
-    else if (die < 38) this.#restart(this.#nextToUpgrade() ?? node);
+    else if (die < 38) this.#restart(node);
     else if (die < 42) this.#restart(this.#isFree(this.#latest) ? this.#latest : node);
     else if (die < 44) this.#rest();
     else if (die < 45) this.#merge();
@@ -154,13 +152,12 @@ class Run {
     const damage = this.#oneIn(3) ? this.#oneOf(...DAMAGES) : undefined;
     const joinMs = this.#oneOf(0, 0, 0, 500, UNCALLED_MS);
     if (damage !== undefined) world.damage(node, damage);
-    if (this.#changesVersions && this.#oneIn(host.isOlder ? 2 : 8)) host.isOlder = !host.isOlder;
-    host.relaysEvents = true;
-    host.wasRolledBack ||= host.isOlder && !host.life.isOlder;
+    if (this.#changesVersions && this.#oneIn(host.isStandard ? 2 : 8)) host.isStandard = !host.isStandard;
+    host.wasRolledBack ||= host.isStandard && !host.life.isStandard;
     if (this.#isSkewed && this.#oneIn(2)) this.#setClock(node);
     world.restart(node);
     const how = [
-      host.isOlder ? "older" : "modern",
+      host.isStandard ? "standard" : "extended",
       damage ?? "both files",
       this.#isNew(node) ? "new" : "returns",
     ];
@@ -267,12 +264,6 @@ class Run {
     );
     for (const [from, to] of links) faults.cut(from!, to!, kind);
     this.#world.later(ms, () => links.forEach(([from, to]) => faults.repair(from!, to!, kind)));
-  }
-
-  #nextToUpgrade(): Node | undefined {
-    return this.#world.cluster.nodes.find((node) =>
-      !this.#world.host(node).relaysEvents && this.#isFree(node)
-    );
   }
 
   /** A random member that runs and is not paused. */

@@ -28,20 +28,18 @@ const FLIGHT_MS = 1_000;
 const QUEUED_MS = 30_000;
 /** A join can take this long. */
 const FIRST_JOIN_MS = 10_000;
-/** What older agents log about a message that they do not understand. */
+/** What standard agents log about a message that they do not understand. */
 const NOISE = /unknown type|decod|malformed/i;
 
 export interface WorldOptions {
   readonly seed: number;
   readonly size: number;
   /** The number of members that begin with the rules of HashiCorp's agents. They are the last ones. @default {0} */
-  readonly older?: number;
-  /** True if the older members are held to the promise too, which they cannot keep. @default {false} */
+  readonly standard?: number;
+  /** True if the standard members are held to the promise too, which they cannot keep. @default {false} */
   readonly isStrict?: boolean;
   /** A lower limit for direct events lets a small cluster spread events as a large one does. @default {32} */
   readonly directMembersMax?: number;
-  /** The number of members that begin without support for relays. They are the first ones. @default {0} */
-  readonly withoutRelays?: number;
 }
 
 export class EventWorld {
@@ -56,21 +54,20 @@ export class EventWorld {
 
   /** Starts all members, each with a snapshot, and waits until they know each other. */
   constructor(options: WorldOptions) {
-    const { seed, size, older = 0, isStrict = false, withoutRelays = 0 } = options;
+    const { seed, size, standard = 0, isStrict = false } = options;
     this.#options = options;
     this.#random = new SeededRandom(seed, "disks");
-    this.ledger = new Ledger(isStrict || older === 0);
+    this.ledger = new Ledger(isStrict || standard === 0);
     this.cluster = new SerfCluster(
       { seed, size, checked: false, traced: false },
       (node) => this.#configure(node),
     );
     this.#hosts = new Map(this.cluster.nodes.map((node) => [node, new Host(node.name, this.ledger)]));
     this.cluster.nodes.forEach((node, index) => {
-      this.host(node).isOlder = index >= size - older;
-      this.host(node).relaysEvents = index >= withoutRelays;
+      this.host(node).isStandard = index >= size - standard;
       node.onHandled = () => {
         this.#noticeJoin(node);
-        if (older > 0) this.#noticeMerge(node);
+        if (standard > 0) this.#noticeMerge(node);
       };
       this.restart(node);
     });
@@ -164,10 +161,10 @@ export class EventWorld {
     const attempt = () => {
       if (!node.running || node.life !== life || life.serf.state !== "alive") return;
       const isFirst = this.nowMs - member.joinedMs < FIRST_JOIN_MS && life.serf.events.cluster === 0 &&
-        this.#options.older;
+        this.#options.standard;
       life.serf.join([via.address], true, ({ contacted }) => {
         if (contacted === 0) this.later(1_000, attempt);
-        // An older member has called while the first join was still being tried.
+        // A standard member has called while the first join was still being tried.
         else if (isFirst && member.joinedMs < Infinity) this.host(node).onJoined(this.nowMs);
       });
     };
@@ -215,7 +212,7 @@ export class EventWorld {
     cluster.world.faults.heal();
     cluster.world.faults.setEverywhere({ lossRatio: 0, reorderRatio: 0, duplicateRatio: 0, breakRatio: 0 });
     const isAsked = (life: Life, { sender }: Sent) =>
-      this.#options.isStrict || !life.isOlder && !sender.isOlder;
+      this.#options.isStrict || !life.isStandard && !sender.isStandard;
     const lacking = () => ledger.lacking(this.#lives, this.nowMs, isAsked);
     const isWhole = () => cluster.converged() && lacking().length === 0;
     const endMs = this.nowMs + SETTLE_MS;
@@ -262,7 +259,7 @@ export class EventWorld {
     this.host(node).onJoined(this.nowMs);
   }
 
-  /** Older members do not keep the cluster's number. A second number counts as a merge: see event-rules.md. */
+  /** Standard members do not keep the cluster's number. A second number counts as a merge: see event-rules.md. */
   #noticeMerge(node: Node): void {
     if (!node.running) return;
     const host = this.host(node);
@@ -276,7 +273,7 @@ export class EventWorld {
   }
 
   #noise(): Breach[] {
-    // For a moment after a rollback, the others take a member for modern.
+    // For a moment after a rollback, the others take a member for extended.
     return this.cluster.nodes.filter((node) => !this.host(node).wasRolledBack).flatMap(({ name, logger }) =>
       logger.lines.filter((line) => NOISE.test(line)).map((line): Breach => ({
         kind: "noise",
@@ -292,7 +289,7 @@ export class EventWorld {
   }
 
   #configure(node: Node): SerfLifeOptions {
-    const { life, snapshot, positions, skewMs, rejoinsAfterLeave, relaysEvents } = this.host(node);
+    const { life, snapshot, positions, skewMs, rejoinsAfterLeave } = this.host(node);
     const { directMembersMax = 32 } = this.#options;
     const onHandled = (event: UserEvent) => this.ledger.onHandled(life, serialOf(event));
     const coalescer = new UserCoalescer(this.cluster.world.clock, onHandled);
@@ -304,12 +301,11 @@ export class EventWorld {
         replayOnReturn: false,
         rejoinAfterLeave: rejoinsAfterLeave,
         directMembersMax,
-        relaysEvents,
       },
-      // With Serf protocol 2, a member cannot tell that it is modern, and follows the old rules.
-      memberlist: { compression: false, ...life.isOlder && { delegateProtocol: 2 } },
+      // With Serf protocol 2, a member cannot tell that it is extended, and follows the old rules.
+      memberlist: { compression: false, ...life.isStandard && { delegateProtocol: 2 } },
       storage: snapshot.open(),
-      eventStorage: life.isOlder ? undefined : positions.open(),
+      eventStorage: life.isStandard ? undefined : positions.open(),
       onEvent: (event) => {
         if (event.type !== "user") return;
         this.ledger.onDelivered(life, serialOf(event), this.nowMs, event.id?.log);

@@ -25,7 +25,7 @@ export class ReleaseRun {
   readonly #dice: Dice;
   readonly #operator: ReleaseOperator;
 
-  /** @param oldExecutable with it, the hosts begin with version 1.5.0, and are upgraded on the way. */
+  /** @param oldExecutable with it, the hosts begin with the last release, and are upgraded on the way. */
   constructor(readonly seed: number, oldExecutable?: Executable) {
     this.#dice = new Dice(seed, oldExecutable === undefined ? "releases" : "upgrade");
     this.world = new World(drawFleet(this.#dice), seed);

@@ -112,8 +112,8 @@ export class MemoryDisk {
           };
         }),
       remove: (name) => act(() => this.#remove(name)),
-      readNote: () => act(() => this.files.size === 0 ? "" : this.note),
-      writeNote: (text = "") => act(() => void (this.note = text)),
+      readMarker: () => act(() => this.files.size === 0 ? "" : this.note),
+      writeMarker: (text = "") => act(() => void (this.note = text)),
       findOtherUser: () => act(() => undefined),
       freeBytes: () => act(() => this.freeBytes),
       close: () => void act(() => isTemporary && this.files.clear()),

@@ -4,7 +4,7 @@
  *
  *     deno run -A tests/packages/socket_io/bench.ts [--seconds N]
  */
-import { parseOptions } from "../../../scripts/support/arguments.ts";
+import { parseArgs } from "node:util";
 import { cpuMicros } from "../../../scripts/measure/bench/measure.ts";
 import { count, markdownTable, quantile } from "../../../scripts/measure/tables.ts";
 import {
@@ -68,7 +68,7 @@ async function compare(serf: Servers, redis: Servers, seconds: number): Promise<
   );
 }
 
-const seconds = Number(parseOptions(Deno.args, ["--seconds N"]).get("--seconds")?.at(-1) ?? 20);
+const seconds = Number(parseArgs({ options: { seconds: { type: "string" } } }).values.seconds ?? 20);
 if (!Number.isInteger(seconds) || seconds < 1) throw new RangeError("--seconds needs a whole number above 0");
 await inChatProject(
   REDIS_PACKAGES,

@@ -31,7 +31,7 @@ Deno.test("Any member shows the versions, the runs that failed or are in progres
   const survey = await h3.agent.deployments.survey();
   equal((await fleet.until(survey.log("h2", "deploy"))).output, "fetching\ninstalled v2\n");
   await rejects(survey.deployed("x".repeat(257), false), /exceeds the limit/);
-  await rejects(fleet.until(survey.log("h6", "deploy")), /older than 1\.4\.0/);
+  await rejects(fleet.until(survey.log("h6", "deploy")), /h6 cannot report deployments/);
 });
 
 Deno.test("A host still has its last 20 runs after a power cut, even if plain events started them", async () => {

@@ -16,7 +16,7 @@ function damageHeader(host) {
   extraOf(host).content[3] ^= 1;
 }
 
-/** The host loses the note in its store too, as it does if version 1.6.0 was running then. */
+/** The host loses the marker in its store too. */
 function damageBoth(host) {
   damageHeader(host);
   host.largeFiles.disk.note = "";

@@ -1,7 +1,5 @@
 /** A handler's `prepare`, `SERF_TRIGGER`, and runs that fail before they begin. Whole agents, in virtual time. */
 import { autoRollbackText, failureText } from "../../../lib/cli/deploy/advice_text.ts";
-import { RUNS } from "../../../lib/deploy/peers/calls.ts";
-import { PeerCalls } from "../../../lib/deploy/peers/peer_calls.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { defineCommand } from "./commands.ts";
 import { FILE_HANDLER, LITTLE_ROOM, send, startWithFiles } from "./file_fleet.ts";
@@ -55,23 +53,13 @@ Deno.test("A host keeps its version if `prepare` fails, even after many attempts
   deepEqual(h1.payloads, ["v1"]);
 });
 
-Deno.test("A host without room for the files records a failed run, but does not report it to 1.5.0 agents", async () => {
+Deno.test("A host without room for the files records a failed run", async () => {
   const [fleet, leader, h1] = await startWithFiles(1);
   await send(fleet, leader, "v1", "A");
   h1.largeFiles.disk.capacityBytes = LITTLE_ROOM;
   match((await send(fleet, leader, "v2", "B"))[0], /^h1 failed/);
   deepEqual(await versionsOf(fleet, leader), ["v1 ok h1"]);
   deepEqual(await versionsOf(fleet, leader, true), ["v2 failed not begun h1", "v1 ok h1"]);
-  const { ask } = PeerCalls.prototype;
-  PeerCalls.prototype.ask = function (member, call, request, ...rest) {
-    const older = call === RUNS ? { name: request.name, detail: request.detail } : request;
-    return ask.call(this, member, call, older, ...rest);
-  };
-  try {
-    deepEqual(await versionsOf(fleet, leader, true), ["v1 ok h1"]);
-  } finally {
-    PeerCalls.prototype.ask = ask;
-  }
 });
 
 Deno.test("`prepare` runs before the handler of a plain event, and a catch-up repeats it only as often as `retries` allows", async () => {

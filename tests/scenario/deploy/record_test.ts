@@ -297,3 +297,19 @@ Deno.test("-skip-current does not skip a host that has caught up with only one o
   for (let i = 0; i < 2; i++) await fleet.rollOut(leader, "v1", { skipCurrent: true, observe: "0s" });
   deepEqual(h1.others, ["restart v1"]);
 });
+
+Deno.test("A host that is killed during a plain event's handler does not report the previous version as installed", async () => {
+  const [fleet, leader, h1] = await startLed(1);
+  await fleet.rollOut(leader, "v1");
+  h1.behave = () => ({ ms: 60_000, outcome: "works" });
+  leader.agent.userEvent("deploy", bytesOf("v2"), true);
+  const saved = h1.disks.get("/s.deployed").content.slice();
+  await fleet.reach(() => h1.payloads.includes("v2"));
+  h1.cutPower();
+  // The record is written with a delay, so the kill can come first.
+  h1.disks.get("/s.deployed").replace(saved);
+  await h1.start(leader);
+  await fleet.pass(10_000);
+  const [{ state, failure }] = (await fleet.deployed(leader)).deployments[0].runs;
+  deepEqual([state, failure, h1.payloads], ["failed", "the agent has ended during the run", ["v1", "v2"]]);
+});

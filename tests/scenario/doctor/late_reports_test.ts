@@ -28,14 +28,6 @@ for (const [expected, begin] of Object.entries(FAULTS)) {
       });
     }
   });
-
-  Deno.test(`doctor: it finds '${expected}' if that host pauses, and runs version 1.7.0`, async () => {
-    const [site, n1] = await Site.start(4);
-    editReports(n1, ({ pendingMs: _, ...report }) => report);
-    begin(site, n1);
-    site.pause(n1, 600);
-    deepEqual(await site.codes(), [expected]);
-  });
 }
 
 Deno.test("doctor: it reports a possible problem if a pause makes a blocked port look like packet loss", async () => {

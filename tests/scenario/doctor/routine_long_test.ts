@@ -1,8 +1,8 @@
 /** Routine work gives no warning. The doctor runs without a pause while the work is done, and for a while after it. */
+import { encodeBase64 } from "../../../lib/base/base64.ts";
 import type { Machine } from "../../lab/doctor/machine.ts";
 import { reload, rollOut } from "../../lab/doctor/service_faults.ts";
 import { WEB_CHECK, WEB_FILE, WEB_HANDLER } from "../../lab/doctor/world.ts";
-import { encodeBase64 } from "../../../lib/base/go_base64.ts";
 import { sleep } from "../../../lib/support/timing.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 import { Site } from "./site.ts";

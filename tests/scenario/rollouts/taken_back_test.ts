@@ -22,7 +22,6 @@ scenario(
       match(output, /'deploy v2'.*w1 +FAILED.*\nTaking it back\. Going to v1\n.*w1 +ok.*\nDone: /s);
     }
     match(late.output, /^Following the automatic rollback of a failed rollout, to 'deploy v1'/);
-    // Clients of version 1.5.0 read only this exit code.
     const [view] = JSON.parse((await world.run(w2, "deployed -format=json")).output).rollouts;
     deepEqual([view.version, view.end.exitCode, view.autoRollback.end.exitCode], ["v2", 1, 0]);
   },

@@ -14,6 +14,7 @@ import type { Diagnosis } from "../../../lib/doctor/finding.ts";
 import type { ClusterHistory } from "../../../lib/history/schema.ts";
 import { servicesOf } from "../../../lib/report/services.ts";
 import { type AgentReport, MEMBER, type MemberReport } from "../../../lib/report/report.ts";
+import { RELEASE } from "../../../lib/version.ts";
 
 export function fakeMemberReport(name: string, overrides: Partial<MemberReport> = {}): MemberReport {
   return {
@@ -31,7 +32,7 @@ export function fakeReport(overrides: Partial<AgentReport> = {}): AgentReport {
   return {
     name: "a",
     address: "127.0.33.1:7946",
-    version: "1.0.0",
+    version: RELEASE,
     startedAtMs: 1,
     writtenAtMs: 2,
     healthScore: 0,
@@ -94,7 +95,12 @@ export class FakeSource implements ClusterSource {
   readiness = (): Promise<string> => Promise.resolve(this.reason);
   diagnose(all: boolean): Promise<Diagnosis> {
     this.diagnoses++;
-    return Promise.resolve({ writtenAtMs: this.diagnoses, findings: [], links: all ? { a: [] } : {} });
+    return Promise.resolve({
+      writtenAtMs: this.diagnoses,
+      findings: [],
+      links: all ? { a: [] } : {},
+      version: RELEASE,
+    });
   }
   history(period: HistoryPeriod): Promise<ClusterHistory> {
     this.askedPeriods.push(period);

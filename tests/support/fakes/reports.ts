@@ -1,5 +1,6 @@
 /** Reports of agents with default values: all healthy. */
 import type { AgentReport, LinkTest, MemberReport } from "../../../lib/report/report.ts";
+import { RELEASE } from "../../../lib/version.ts";
 
 /** The time of all reports. */
 export const NOW_MS = 1_800_000_000_000;
@@ -19,7 +20,7 @@ export function fakeMemberReport(name: string, overrides: Partial<MemberReport> 
     statusAtMs: NOW_MS - 3_600_000,
     tags: {},
     protocol: 5,
-    version: "1.0.0",
+    version: RELEASE,
     failures: 0,
     returns: 0,
     refutations: 0,
@@ -52,7 +53,7 @@ export function fakeReport(name: string, overrides: Partial<AgentReport> = {}): 
   return {
     name,
     address: addressOf(name),
-    version: "1.0.0",
+    version: RELEASE,
     startedAtMs: NOW_MS - 7_200_000,
     writtenAtMs: NOW_MS,
     healthScore: 0,

@@ -17,6 +17,7 @@ import type { KeyResult } from "../../../lib/serf/keys/key_manager.ts";
 import { type ListedMember, MemberStatus } from "../../../lib/serf/members/member.ts";
 import type { QuerySink, RunningQuery } from "../../../lib/serf/queries/query_collector.ts";
 import type { QueryParams } from "../../../lib/serf/queries/query_sender.ts";
+import { RELEASE } from "../../../lib/version.ts";
 import { fakeReport } from "./reports.ts";
 import { FakeRetained, NOTHING_DEPLOYED } from "./http_source.ts";
 
@@ -165,7 +166,7 @@ export class FakeBackend implements RpcBackend {
 
   async diagnose(all: boolean): Promise<Diagnosis> {
     await this.#called("diagnose", all);
-    return { writtenAtMs: 1, findings: [], links: {} };
+    return { writtenAtMs: 1, findings: [], links: {}, version: RELEASE };
   }
   coordinateOf(node: string): Coordinate | undefined {
     return this.coordinates.get(node);

@@ -181,7 +181,7 @@ export function queryMessage(fields: Partial<QueryMessage>): Uint8Array {
 }
 
 /** Like {@linkcode partsFixture}, but all members support our extensions, and the test ends each TCP exchange. */
-export function modernFixture(names: string[], options: Partial<SerfOptionOverrides> = {}) {
+export function extendedFixture(names: string[], options: Partial<SerfOptionOverrides> = {}) {
   const nodes = [];
   const sent = [];
   const streams = [];
@@ -246,9 +246,9 @@ export function batchedEvent(sender: string, number: number, bytes = 0) {
   return { ageMs: 0, message: encoded((writer) => encodeUserEvent(writer, event)) };
 }
 
-/** A {@linkcode modernFixture} that has joined its cluster, with helpers for event log messages. */
+/** A {@linkcode extendedFixture} that has joined its cluster, with helpers for event log messages. */
 export function eventLogFixture(names: string[], options: Partial<SerfOptionOverrides> = {}) {
-  const f = modernFixture(names, options);
+  const f = extendedFixture(names, options);
   f.eventLog.start(undefined);
   f.eventLog.assumeMembership();
   f.clock.runFor(10_000);

@@ -68,10 +68,10 @@ Deno.test("the processes can be read back from the file, even after edits", () =
   const config = edited();
   config.checks.push({ tags: { "shop-db": "5432" }, tcp: ":5432" });
   equal(read(config), "web=8080/health worker");
-  // Version 1.8.0 wrote no address check for a process on loopback.
+  // An old config file has no address check for a process on loopback.
   const older = { checks: [{ tags: { "shop-web": "81" }, tcp: "127.0.0.1:81", explain: "mine" }] };
   equal(read(older, ["shop-web"], 'jobs= code=0\nrestart web "" & jobs="$jobs $!"'), "web=127.0.0.1:81");
-  // Version 1.6.0 had neither address checks nor that script.
+  // The oldest have neither address checks nor that script.
   equal(read(older, ["shop-web"]), "web=81");
 });
 

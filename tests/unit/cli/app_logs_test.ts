@@ -12,7 +12,7 @@ class Host {
   requests = 0;
   state = "passing";
   mayWait = true;
-  isOld = false;
+  ignoresPage = false;
   #count = 0;
 
   constructor(readonly clock) {}
@@ -41,7 +41,7 @@ class Host {
   async respond({ page, ...request }): Promise<string> {
     let response;
     const caller = {
-      request: () => this.isOld ? request : { ...request, page, mayWait: this.mayWait },
+      request: () => this.ignoresPage ? request : { ...request, page, mayWait: this.mayWait },
       say: (line) => response = line,
     };
     await serveLogs(parseApp("shop", ["web=80"]), caller, { runScript: this.#journalctl, clock: this.clock });
@@ -110,14 +110,14 @@ Deno.test("-since fetches a period that needs several responses, and nothing fro
   }
 });
 
-Deno.test("-since warns about an older host only if its response does not cover the period", async () => {
+Deno.test("-since prints no lines from a host that ignored it", async () => {
   const { web1, history } = cluster();
-  web1.isOld = true;
-  web1.log(numbered(1_200), 1);
-  web1.log(["recent"], 2);
+  web1.ignoresPage = true;
+  web1.log(["too early"], 1);
   const { byMember, warnings } = await history(5_000, 2);
-  deepEqual([byMember.get("web1").lines.length, warnings], [1, []]);
-  match((await history(5_000, 1)).warnings[0], /^Older lines from web1 may be missing/);
+  deepEqual([byMember.size, warnings], [0, [
+    "No log from web1: its agent ignored the request's options. Upgrade that agent",
+  ]]);
 });
 
 Deno.test("following prints each line once, even in a burst with a single timestamp", async () => {
@@ -183,17 +183,14 @@ Deno.test("following skips ahead in a flood, and says so", async () => {
   deepEqual([new Set(lines).size, lines.at(-1)], [lines.length, flood.at(-1)]);
 });
 
-Deno.test("an older host is followed after its upgrade, and is polled until 'serf app add' is repeated", async () => {
+Deno.test("a host with an outdated script is polled until 'serf app add' is repeated", async () => {
   const { web1, follow, pass } = cluster();
-  Object.assign(web1, { isOld: true, mayWait: false }).log(["shown"]);
+  Object.assign(web1, { mayWait: false }).log(["shown"]);
   await follow();
-  await pass(1);
   web1.log(["meanwhile"]);
-  deepEqual(await pass(40), [[], ""]);
-  web1.isOld = false;
-  const [lines, warnings] = await pass(40);
+  const [lines, warnings] = await pass(30);
   deepEqual(lines, ["meanwhile"]);
-  match(warnings, /^Now following web1\nLines from web1 arrive only every 5 s.* serf app add shop\n$/);
+  match(warnings, /^Lines from web1 arrive only every 5 s.* serf app add shop\n$/);
   ok(web1.requests < 10);
 });
 
@@ -240,17 +237,15 @@ Deno.test("app logs -follow warns once when a host's list of processes changes",
 
 Deno.test("app logs -follow does not warn about a changed list of processes if no line can be missing", async () => {
   for (
-    const { selected = "", isOld = false, changed } of [
+    const { selected = "", changed } of [
       { changed: '["worker","web"]' },
       { changed: '["web"]', selected: "web" },
-      { changed: '["web"]', isOld: true },
     ]
   ) {
     const { web1, follow, pass } = cluster();
     const respond = web1.respond.bind(web1);
     let processes = '["web","worker"]';
     web1.respond = async (request) => (await respond(request)).replace('["web"]', processes);
-    web1.isOld = isOld;
     await follow([], selected);
     processes = changed;
     equal((await pass(40))[1], "");

@@ -1,9 +1,8 @@
 /** `serf app`, as far as it needs no systemd. */
 import { runCli } from "../../../lib/cli/all_commands.ts";
-import { refuseLossOfHistory } from "../../../lib/cli/app/add_and_remove.ts";
 import { readInvocation } from "../../../lib/cli/invocation.ts";
 import { RPC_FLAGS } from "../../../lib/cli/rpc_options.ts";
-import { deepEqual, equal, match, throws } from "../../support/assert.ts";
+import { deepEqual, equal, match } from "../../support/assert.ts";
 import { FakeAgent } from "./fake_agent.ts";
 
 async function run(agent: FakeAgent, ...args: string[]) {
@@ -184,18 +183,14 @@ Deno.test("serf app logs sends -node and the process name with its query, and fa
   equal((await run(answering(), "logs", "shop", "-n=1001")).out, "-n must be from 1 to 1000\n");
 });
 
-Deno.test("serf app logs -exclude also filters the answers of hosts that ignore it", async () => {
+Deno.test("serf app logs -exclude prints no lines from a host that ignored it", async () => {
   const agent = answering(
-    response(
-      "web1",
-      [[1, "web", "old"], [2, "web", "kept"], [5, "web", "last"], [6, "web", "GET /health"]],
-      true,
-    ),
+    response("web1", [[2, "web", "kept"], [5, "web", "last"]]),
     response("web2", [[3, "web", "ping"], [4, "web", "GET /health"]], true),
   );
   const { out, err } = await run(agent, "logs", "-n=2", "-exclude=/health", "-exclude=ping", "shop");
   deepEqual(out.match(/\w+$/gm), ["kept", "last"]);
-  match(err, /^Older lines from web2 may be missing.*\n$/);
+  match(err, /^No log from web2: its agent ignored the request's options.*\n$/);
   deepEqual(JSON.parse(new TextDecoder().decode(agent.bodyOf("query").Payload)), {
     process: "",
     count: 1_000,
@@ -213,9 +208,4 @@ Deno.test("serf app logs -since accepts days", async () => {
   for (const [days, hours] of [["2d", "48h"], ["1.5d", "36h"], ["1d12h30m", "36.5h"]]) {
     deepEqual(await requestFor(days), await requestFor(hours));
   }
-});
-
-Deno.test("a restore is refused if the agent is too old to keep the history", () => {
-  throws(() => refuseLossOfHistory("1.8.0", "serf@eu"), /would erase .* 'systemctl restart serf@eu'/);
-  for (const version of ["1.9.0", "1.10.0", "2.0.0"]) refuseLossOfHistory(version, "serf");
 });

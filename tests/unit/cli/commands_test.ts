@@ -674,7 +674,7 @@ Deno.test("keygen prints 32 random bytes, different each time, and ignores its a
   ok(first !== second && second.length === first.length);
 });
 
-Deno.test("serf drain refuses 'serf drain off', and names an agent that cannot drain one service", async () => {
+Deno.test("serf drain refuses 'serf drain off', and names an agent that cannot drain", async () => {
   const agent = () => answering("drain-services", { error: "Unsupported command" });
   deepEqual(await run(agent(), "drain", "off").then(({ code, out }) => [code, out]), [
     1,
@@ -682,7 +682,7 @@ Deno.test("serf drain refuses 'serf drain off', and names an agent that cannot d
   ]);
   match(
     (await run(agent(), "drain", "web", "-off")).out,
-    /^Error ending the drain: this agent is older than 1\.3\.0/,
+    /^Error ending the drain: this agent does not support health checks/,
   );
 });
 

@@ -78,7 +78,7 @@ Deno.test("status: a summary, then the members with problems first; a pipe gets 
   const agent = agentWith(REPORT);
   equal(await runCli(["status"], agent.fake.platform), 0);
   const lines = agent.fake.stdout.split("\n");
-  equal(lines[0], "3 members: 1 failed, 2 alive. Versions: 1.0.0 (3). Encrypted. a is healthy.");
+  equal(lines[0], `3 members: 1 failed, 2 alive. Versions: ${RELEASE} (3). Encrypted. a is healthy.`);
   match(lines[2]!, /^NAME +ADDRESS +STATUS +SINCE +RTT +TAGS$/);
   match(lines[3]!, /^b +10\.0\.0\.2:7946 +failed +4 min +0\.5 ms +role=web,zone=z{90}$/);
   equal(lines[4], "  suspected 4 min ago by a");
@@ -221,13 +221,12 @@ Deno.test("doctor qualifies its all-clear if there are notes, the diagnosis was 
   const cases: readonly [Partial<Diagnosis>, number, RegExp][] = [
     [{ version: RELEASE, notes: ["Pings were lost."] }, 0, /^There may be a problem\.\nPings were lost\.\n$/],
     [{ version: RELEASE, isIncomplete: true, unchecked: "Why." }, 3, /^The check was cut short\.\nWhy\.\n$/],
-    [{}, 0, /^No problems found\.\nThis agent runs an older version, .* such as unenforced encryption/],
     [
-      { version: "1.1.10", unchecked: "More." },
+      { version: "1.11.6", unchecked: "More." },
       0,
       /cannot find all problems\. For a full check, .* More\.\n$/,
     ],
-    [{ version: "1.100.0" }, 0, /^No problems found\.\n$/],
+    [{ version: "100.0.0" }, 0, /^No problems found\.\n$/],
   ];
   for (const [more, code, text] of cases) {
     const { fake } = agentWith(REPORT, [], more);

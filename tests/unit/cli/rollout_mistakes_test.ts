@@ -1,6 +1,8 @@
 /** Mistakes of the keyboard that must not deploy. Those that need the members are in tests/e2e/rollout_commands_test.ts. */
 import { runCli } from "../../../lib/cli/all_commands.ts";
+import { OLDEST_SUPPORTED, RELEASE } from "../../../lib/version.ts";
 import { deepEqual, match, ok } from "../../support/assert.ts";
+import { fakeReport } from "../../support/fakes/reports.ts";
 import { FakeAgent } from "./fake_agent.ts";
 
 const EMPTY_TAG = /^-tag role=.* would select every member.* remove the filter/;
@@ -52,10 +54,29 @@ Deno.test("a mistake in a deployment command is rejected in one line, before any
 
 Deno.test("a valid command that only resembles a mistake is sent to the agent", async () => {
   for (const [args, payload] of ACCEPTED) {
-    const agent = new FakeAgent(({ command }) => command === args[0] ? { close: true } : undefined);
+    const agent = agentOf(RELEASE, args[0]);
     await runCli(args, agent.fake.platform);
     const request = agent.requests.find(({ command }) => command === args[0]);
     ok(request, `${args.join(" ")}: ${agent.fake.stdout}${agent.fake.stderr}`);
     deepEqual(request.body!["Payload"], new TextEncoder().encode(payload));
   }
+});
+
+/** The agent hangs up when it gets the command `last`. */
+function agentOf(version: string, last: string): FakeAgent {
+  const report = { body: { Report: JSON.stringify(fakeReport("a", { version })) } };
+  return new FakeAgent(({ command }) =>
+    command === "report" ? report : command === last ? { close: true } : undefined
+  );
+}
+
+Deno.test("a command that changes a deployment is refused if the agent is of an unsupported release", async () => {
+  for (const args of [["rollout", "deploy", "v1"], ["rollback", "deploy"], ["app", "restart", "shop"]]) {
+    const agent = agentOf("1.11.5", args[0]);
+    deepEqual([await runCli(args, agent.fake.platform), agent.commands], [1, ["report"]]);
+    match(agent.fake.stdout + agent.fake.stderr, /^The agent runs 1\.11\.5, .* Upgrade and restart it\n$/);
+  }
+  const agent = agentOf(OLDEST_SUPPORTED, "rollback");
+  await runCli(["rollback", "deploy"], agent.fake.platform);
+  deepEqual(agent.commands, ["report", "rollback"]);
 });

@@ -60,14 +60,6 @@ Deno.test("sim applies every flag", async () => {
   });
 });
 
-Deno.test("sim: the JSON output keeps the field names of an earlier version as aliases", async () => {
-  const { falsePositives, falsePositivesMs, falseAlarms, falseAlarmsMs } = JSON.parse(
-    (await run(...SHORT, "-format=json")).out,
-  );
-  ok(falsePositives !== undefined);
-  deepEqual([falseAlarms, falseAlarmsMs], [falsePositives, falsePositivesMs]);
-});
-
 Deno.test("sim: -latency with one value adds no random delay", async () => {
   const { out } = await run(...SHORT, "-latency=3ms", "-format=json");
   const { latencyMs, jitterMs } = JSON.parse(out).scenario;

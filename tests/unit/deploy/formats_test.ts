@@ -1,9 +1,6 @@
-/** What must stay readable for and from version 1.4.0, and the tables from which options and capabilities come. */
+/** The stored form of deployment records, and the table from which the options come. */
 import { runCli } from "../../../lib/cli/all_commands.ts";
-import { checkOptions } from "../../../lib/cli/deploy/option_flags.ts";
 import { progressText } from "../../../lib/cli/deploy/rollout_text.ts";
-import { capabilityOf } from "../../../lib/deploy/model/capability.ts";
-import { causeOf } from "../../../lib/deploy/model/failure.ts";
 import { nextRun } from "../../../lib/deploy/records/record.ts";
 import { Records } from "../../../lib/deploy/records/records.ts";
 import { settingsOf } from "../../../lib/deploy/model/request.ts";
@@ -11,7 +8,7 @@ import { runText } from "../../../lib/deploy/model/run_text.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { ExtraFile } from "../../../lib/support/extra_file.ts";
-import { deepEqual, equal, match, ok, throws } from "../../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { FakeAgent } from "../cli/fake_agent.ts";
 
 const textOf = (disk) => new TextDecoder().decode(disk.content);
@@ -28,13 +25,13 @@ function failOnce(records, cause) {
   records.put(record, { ...nextRun(record, 1), state: "failed", failure: "other words", cause });
 }
 
-Deno.test("The cause of a failure survives a restart, and is not in the file that 1.4.0 reads", async () => {
+Deno.test("The cause of a failure survives a restart, in SNAPSHOT.extra", async () => {
   const [deployed, extra] = [new SimDisk(), new SimDisk()];
   const records = open(deployed, extra);
   failOnce(records, "ended");
   await records.save();
   ok(!textOf(deployed).includes("cause"));
-  equal(causeOf(open(deployed, extra).of("deploy").runs[0]), "ended");
+  equal(open(deployed, extra).of("deploy").runs[0].cause, "ended");
 });
 
 Deno.test("Records are saved with the field names that released versions read", async () => {
@@ -76,7 +73,7 @@ Deno.test("A record can be read even if it has unknown or missing fields", async
   deepEqual([reopened.isFirstStart, reopened.of("deploy").runs.map(({ retries }) => retries)], [false, [0]]);
 });
 
-Deno.test("causeOf() derives the cause from the failure messages of released versions", () => {
+Deno.test("A stored failure without a cause gets the cause that its text names", async () => {
   const texts = {
     ended: "the agent has ended during the run",
     away: "it has not returned from its restart within 10m0s",
@@ -85,25 +82,26 @@ Deno.test("causeOf() derives the cause from the failure messages of released ver
     relapse: "it has passed at first, but now its agent has failed",
     other: "exit status 1: killed by a signal",
   };
-  deepEqual(Object.values(texts).map((failure) => causeOf({ failure })), Object.keys(texts));
+  const deployed = new SimDisk();
+  const records = open(deployed, new SimDisk());
+  for (const failure of Object.values(texts)) {
+    records.put(records.of("deploy"), { ...nextRun(records.of("deploy"), 1), state: "failed", failure });
+  }
+  await records.save();
+  const { runs } = open(deployed, new SimDisk()).of("deploy");
+  deepEqual(runs.map(({ cause = "other" }) => cause), Object.keys(texts));
 });
 
-Deno.test("capabilityOf() infers an older agent's capability from the fields in its answer", () => {
-  const answers = [{ id: 0 }, { isKnown: false }, {}, { id: 7 }, { tags: {} }, { deployed: [] }, {
-    id: 7,
-    capability: 9,
-  }];
-  deepEqual(answers.map(capabilityOf), [1, 1, 1, 2, 2, 2, 9]);
-});
-
-Deno.test("The command refuses an option that the leader would ignore, unless it is turned off", () => {
-  throws(
-    () => checkOptions({ autoRollback: true }, 2),
-    /older than 1\.5\.0 and does not support -auto-rollback/,
-  );
-  throws(() => checkOptions({ observe: "5000ms" }, 1), /older than 1\.4\.0 and does not support -observe/);
-  checkOptions({ observe: "0ms", minHealthy: "0", retain: true, autoRollback: false }, 1);
-  checkOptions({ skipCurrent: true }, 2);
+Deno.test("The checks that a failed run still awaits are read under their stored names", async () => {
+  const [deployed, extra] = [new SimDisk(), new SimDisk()];
+  const records = open(deployed, new SimDisk());
+  failOnce(records, "checks");
+  await records.save();
+  const extras = new ExtraFile(extra.open(), new SimClock(), { log() {} });
+  const awaited = { checks: ["shop-worker"], observeMs: 10_000 };
+  extras.set("run 1 deploy", { atMs: 1, fields: { cause: "checks", awaited } });
+  await extras.save();
+  deepEqual(open(deployed, extra).of("deploy").runs[0].awaited, awaited);
 });
 
 Deno.test("0 means the default for -check-timeout and -restart-timeout, and the help says so for no other flag", async () => {

@@ -1,5 +1,5 @@
 /** The evidence that a leader collects, and how it follows one target. The members are tables, and time is virtual. */
-import { Fleet } from "../../../lib/deploy/leader/fleet.ts";
+import { Fleet } from "../../../lib/deploy/fleet/fleet.ts";
 import { TargetTracker } from "../../../lib/deploy/leader/target_tracker.ts";
 import { PLAN } from "../../../lib/deploy/peers/calls.ts";
 import { MemberStatus } from "../../../lib/serf/members/member.ts";

@@ -1,5 +1,5 @@
 import { hasBooted } from "../../../lib/deploy/host/boot.ts";
-import { versionOf } from "../../../lib/deploy/model/payload_version.ts";
+import { versionOf } from "../../../lib/retained/payload_version.ts";
 import { nextRun } from "../../../lib/deploy/records/record.ts";
 import { Records } from "../../../lib/deploy/records/records.ts";
 import { RunOutput } from "../../../lib/deploy/host/run_output.ts";

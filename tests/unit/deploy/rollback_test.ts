@@ -6,7 +6,7 @@ import {
   isMarkedBy,
 } from "../../../lib/deploy/model/release.ts";
 import { markRuns } from "../../../lib/deploy/records/marked_runs.ts";
-import { withIntents } from "../../../lib/deploy/records/older_runs.ts";
+import { withIntents } from "../../../lib/deploy/records/inferred_intents.ts";
 import { withLateCatchUps } from "../../../lib/deploy/rollback/history.ts";
 import { leftOutHosts } from "../../../lib/deploy/rollback/left_out.ts";
 import { decideRetention } from "../../../lib/deploy/rollback/retention.ts";
@@ -70,12 +70,12 @@ const DECISIONS = [
   ["a catch-up after a release that was not retained", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1@11:catch-up" } }, "v1 since 30: a v2, b v2"],
   ["a catch-up before a release that was not retained", { hosts: { a: "v1@10 v2@20 v1@30", b: ["v1@11:catch-up", { releases: [{ version: "v1", revision: at(30) }] }] } }, "v1 since 30: a v2"],
   ["a catch-up in production, after a release of its version in staging", { hosts: { a: "v1@10 bad@20", c: "v1@11:catch-up" }, known: "v3@30 v1@40", selected: ["a", "c"] }, "bad since 20: a v1"],
-  ["a rollout of an older leader that one host reads as a rollback", { hosts: { a: "v1@10 v2@40", s: "v1@10 v2@20 v3@30:marked v2@40:rollback" }, heard: "v2@40" }, "v2 since 40: a v1"],
+  ["a rollout in old records that one host reads as a rollback", { hosts: { a: "v1@10 v2@40", s: "v1@10 v2@20 v3@30:marked v2@40:rollback" }, heard: "v2@40" }, "v2 since 40: a v1"],
   ["a named set", { hosts: { a: "v1+ab@10 v1+cd@20" }, word: "ab" }, "v1+cd since 10: a v1+ab"],
   ["a target that was not started", { hosts: { a: "v1@10", b: ["", { isSaved: false, releases: [{ version: "v2", revision: at(20) }] }] }, known: "v2@20", targets: ["b"] }, "v2 since 20: "],
-  ["an older host that has had the version before", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1 v2 v1" } }, "v1 since 30: a v2, b v2"],
-  ["an older host that ends on the same version", { hosts: { a: "v1 v2 v1", b: "v2 v1" }, word: "v2" }, "v1 since undefined: a v2, b v2"],
-  ["an older host that rolled back between two runs of one version", { hosts: { a: "v0 v1 v2:marked v1" } }, "v1 since undefined: "],
+  ["a host with old records that has had the version before", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1 v2 v1" } }, "v1 since 30: a v2, b v2"],
+  ["a host with old records that ends on the same version", { hosts: { a: "v1 v2 v1", b: "v2 v1" }, word: "v2" }, "v1 since undefined: a v2, b v2"],
+  ["a host with old records that rolled back between two runs of one version", { hosts: { a: "v0 v1 v2:marked v1" } }, "v1 since undefined: "],
   ["hosts with different versions, and unselected targets", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30", hasOtherTargets: true }, "v3 since 30: a v2, b v1, value taken-back"],
   ["a bad retained value", { hosts: { a: "v1@10 v2@20" }, value: "v2@21" }, "v2 since 20: a v1, value taken-back"],
   ["a good retained value", { hosts: { a: "v1@10 v2@20" }, value: "v1@11" }, "v2 since 20: a v1, value main"],
@@ -84,8 +84,8 @@ const DECISIONS = [
   ["a retained value that another host returns to", { hosts: { a: "v1@10 v2@20:marked v3@30", b: THREE }, value: "v2@20" }, "v3 since 30: a v1, b v2"],
   ["a retained value that an unmarked host keeps, with a named version", { hosts: { a: "v3@10 v4@20 v3@30:marked", b: "v3@10" }, value: "v3@10", word: "v4" }, "v3 since 20: a v4"],
   ["hosts without revisions", { hosts: { a: "v1 v2 v3", b: "v1 v2" } }, "v3 since undefined: a v2"],
-  ["an older leader's release that only a dead host ran", { hosts: { a: "v1@10 v2@20" }, heard: "v3@30 v2@40" }, "v3 since 30: "],
-  ["a new host in the rollback of an older leader", { hosts: { a: "v0@5 v1@10 v2@20:marked v1@30:rollback", b: "v2@20:catch-up v1@30" } }, "v2 since 20: "],
+  ["a release in old records that only a dead host ran", { hosts: { a: "v1@10 v2@20" }, heard: "v3@30 v2@40" }, "v3 since 30: "],
+  ["a new host in the rollback in old records", { hosts: { a: "v0@5 v1@10 v2@20:marked v1@30:rollback", b: "v2@20:catch-up v1@30" } }, "v2 since 20: "],
 ];
 
 for (const [title, given, expected] of DECISIONS) {
@@ -100,7 +100,7 @@ const DOUBTS = [
   ["a catch-up has no release", { hosts: { a: "v1@10 v2@20 v3@30:catch-up" } }, /^No member has a record of the release of v3/],
   ["the retained value has no release", { hosts: { a: "v1@10 v2@20" }, value: "v3@30" }, /^No member has a record of the release of v3/],
   ["no single retained value would fit all hosts", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30" }, /: v2 on a; v1 on b$/],
-  ["older hosts contradict each other", { hosts: { a: "v1 v2", b: "v1 v3" } }, /^Older agents do not report .*: v2 and v3$/],
+  ["hosts with old records contradict each other", { hosts: { a: "v1 v2", b: "v1 v3" } }, /^The hosts' records do not show .*: v2 and v3$/],
   ["the named version is the newest", { hosts: { a: THREE }, word: "v3" }, /^v3 is the newest version/],
   ["the named payload last worked with different sets", { hosts: { a: "v1+ab@10 v1+cd@20 v2@30", b: "v1+ab@10 v2@30" }, word: "v1" }, /more than one set of files: 'v1@cd' and 'v1@ab'/],
 ];
@@ -148,7 +148,7 @@ Deno.test("A rollback's mark applies to an event without a revision, even if the
   ]);
 });
 
-Deno.test("Rolling out a rolled-back version counts as a release, even if an older agent leads it", () => {
+Deno.test("Rolling out a rolled-back version counts as a release, even in old records", () => {
   const intents = ["release", "release", "rollback", undefined];
   const runs = ["v1", "bad", "v1", "bad"].map((version, i) => ({
     payload: btoa(version),
@@ -218,7 +218,7 @@ Deno.test("Changed files count as a release only on a host that accepts files an
   ], [true, true, false, false, false]);
 });
 
-Deno.test("Among the runs of an older agent, a return to an earlier version is a rollback", () => {
+Deno.test("In old records, a return to an earlier version is a rollback", () => {
   const read = (text: string) =>
     withIntents(text.split(" ").map((version) => ({ version, way: "rollout" })))
       .map(({ intent, isTakenBack }) => isTakenBack ? "marked" : intent).join(" ");

@@ -1,6 +1,6 @@
 /** Each case of the verdict, and the hold. */
 import { withCursors } from "../../../lib/deploy/records/handler_cursors.ts";
-import { noteOf } from "../../../lib/deploy/records/older_agents.ts";
+import { backupOf } from "../../../lib/deploy/records/cursor_backup.ts";
 import { type NameRecord, nextRun, type RecordedRun } from "../../../lib/deploy/records/record.ts";
 import { type DeploymentState, holdOf, runVerdict } from "../../../lib/deploy/host/verdict.ts";
 import type { RunRequest } from "../../../lib/deploy/model/run_request.ts";
@@ -150,8 +150,8 @@ Deno.test("holdOf() keeps a host out of DNS after a failed catch-up only if the 
   deepEqual(holds({ ...failed(0), value: undefined }), ["none", "none", "none"]);
 });
 
-Deno.test("the revision saved for 1.3.0 agents does not decrease when an old event runs after a restart", () => {
+Deno.test("the revision in a cursor backup does not decrease when an old event runs after a restart", () => {
   const { record } = ran(4);
   const runs = [...record.runs, ...ran(3, { id: 2, way: "event" }).record.runs];
-  deepEqual(noteOf({ ...record, runs })!.all, revisionAt(4));
+  deepEqual(backupOf({ ...record, runs })!.all, revisionAt(4));
 });

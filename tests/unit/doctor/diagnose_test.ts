@@ -281,16 +281,14 @@ Deno.test("diagnose() reports handlers that fail, hang or are slow", () => {
     error: "exit status 3",
     failedAtMs: NOW_MS - 5_000,
     endedAtMs: NOW_MS - 5_000,
+    unresolved: { event: "user:x", error: "exit status 3", atMs: NOW_MS - 5_000 },
   });
   deepEqual(codes(failed), ["handler-failed c"]);
   ok(
-    only(failed).text.includes("`./x.sh` is failing on c (10.0.0.3:7946): exit status 3"),
+    only(failed).text.includes("`user:x` is failing on c (10.0.0.3:7946): exit status 3"),
     only(failed).text,
   );
-  const repaired = only(withHandler({ failures: 1, failedAtMs: NOW_MS - 60_000, endedAtMs: NOW_MS - 5_000 }));
-  ok(
-    repaired.text.includes("has failed on c") && repaired.evidence.at(-1)!.includes("last run succeeded"),
-  );
+  deepEqual(codes(withHandler({ failures: 1, failedAtMs: NOW_MS - 60_000, endedAtMs: NOW_MS - 5_000 })), []);
   deepEqual(codes(withHandler({ runningSinceMs: NOW_MS - 8_000, waiting: 3 })), ["handler-slow c"]);
   deepEqual(codes(withHandler({ lastMs: 6_000 })), ["handler-slow c"]);
   const deploying = (fields: object) => codes(withHandler({ isDeployment: true, ...fields }));

@@ -1,7 +1,6 @@
 /** A change to encryption that was not finished. */
 import { decodeReport, encodeReport } from "../../../lib/agent/diagnosis/report_exchange.ts";
 import { summaryOf } from "../../../lib/cli/diagnostics/status_text.ts";
-import { uncheckedEncryption } from "../../../lib/doctor/rules/open_encryption.ts";
 import { diagnose } from "../../../lib/doctor/diagnose.ts";
 import type { AgentReport } from "../../../lib/report/report.ts";
 import { reportMetrics } from "../../../lib/http/report_metrics.ts";
@@ -21,7 +20,7 @@ const STEP_1 = withKey(true, true);
 const STEP_2 = withKey(true, false);
 const STEP_3 = withKey(false, false);
 /** An agent of a version without the field `encryption`. */
-const OLDER: Part = { keys: ["1"] };
+const FOREIGN: Part = { keys: ["1"] };
 
 function findingsOf(a: Part, b: Part, c: Part) {
   return diagnose(factsOf("abc", "a", { reports: { a, b, c } }));
@@ -49,14 +48,12 @@ Deno.test("diagnose() does not warn of a cluster without a key, or with enforced
   for (const part of [NO_KEY, STEP_3]) deepEqual(findingsOf(part, part, part), []);
 });
 
-Deno.test("the doctor, summary and metrics make no claim about whether an older agent enforces encryption", () => {
-  const older = decodeReport(encodeReport(fakeReport("b", OLDER)))!;
-  deepEqual(findingsOf(STEP_3, older, STEP_3), []);
-  deepEqual(findingsOf(STEP_2, older, STEP_3)[0]!.members, ["a"]);
-  match(uncheckedEncryption([fakeReport("a", STEP_3), older])!, /not check .* enforced on b:/);
-  equal(uncheckedEncryption([fakeReport("a", STEP_3), fakeReport("c")]), undefined);
-  match(summaryOf(older), /has a key, but does not report whether/);
-  ok(!reportMetrics(older, true).includes("serf_encryption{"));
+Deno.test("the doctor, summary and metrics make no claim about whether HashiCorp's agent enforces encryption", () => {
+  const foreign = decodeReport(encodeReport(fakeReport("b", FOREIGN)))!;
+  deepEqual(findingsOf(STEP_3, foreign, STEP_3), []);
+  deepEqual(findingsOf(STEP_2, foreign, STEP_3)[0]!.members, ["a"]);
+  match(summaryOf(foreign), /has a key, but does not report whether/);
+  ok(!reportMetrics(foreign, true).includes("serf_encryption{"));
 });
 
 Deno.test("the summary and the metric tell whether encryption is enforced", () => {

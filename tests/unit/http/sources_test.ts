@@ -73,7 +73,7 @@ Deno.test("HTTP sources: both give the history of a period", async () => {
   });
 });
 
-Deno.test("HTTP sources: repeated history requests to an agent without a history fail, but cause only one reconnect", async () => {
+Deno.test("HTTP sources: repeated history requests to HashiCorp's agent fail, but cause only one reconnect", async () => {
   const commands = SERVED_COMMANDS as Map<string, ServedCommand>;
   const known = commands.get("history")!;
   commands.delete("history");
@@ -88,9 +88,8 @@ Deno.test("HTTP sources: repeated history requests to an agent without a history
     const source = new RpcSource(connect, CLOCK, NOT_FOREIGN);
     for (let i = 0; i < 3; i++) {
       const asked = source.history({ beginAgeMs: 1, endAgeMs: 0, member: "" });
-      await rejects(asked, /This agent keeps no history/);
+      await rejects(asked, /does not support the request. If it is HashiCorp's/);
     }
-    equal((await source.report()).name, "x");
     equal(connections, 2);
     source.close();
     server.close();
@@ -252,37 +251,33 @@ Deno.test("HTTP sources: an invalid expression for tags is refused before the qu
   deepEqual(backend.querySinks, []);
 });
 
-for (
-  const [older, unknown] of [["HashiCorp's", ["report", "diagnose", "history"]], ["an early", ["history"]]]
-) {
-  Deno.test(`HTTP sources: the commands that ${older} agent lacks are tried again after a new agent replaces it`, async () => {
-    const commands = SERVED_COMMANDS as Map<string, ServedCommand>;
-    const known = [...commands];
-    const restore = () => known.forEach(([name, command]) => commands.set(name, command));
-    const period = { beginAgeMs: 1, endAgeMs: 0, member: "" };
-    const platform = createPlatform();
-    let { server, address } = serve(new FakeBackend());
-    const source = new RpcSource(() => RpcClient.connect(platform, address, ""), CLOCK, {
-      ...NOT_FOREIGN,
-      report: () => Promise.resolve(fakeReport({ name: "foreign" })),
-    });
-    try {
-      for (const name of unknown) commands.delete(name);
-      equal((await source.report()).name, unknown.includes("report") ? "foreign" : "x");
-      await rejects(source.history(period), /This agent keeps no history/);
-      const { promise: ended, resolve: onEnd } = Promise.withResolvers<void>();
-      await source.watch(() => {}, onEnd);
-      server.close();
-      await ended;
-      restore();
-      const backend = new FakeBackend();
-      ({ server, address } = serve(backend));
-      deepEqual(await source.history(period), await backend.findHistory(period));
-      equal((await source.report()).name, "x");
-    } finally {
-      restore();
-      source.close();
-      server.close();
-    }
+Deno.test("HTTP sources: the commands that HashiCorp's agent lacks are tried again after a new agent replaces it", async () => {
+  const commands = SERVED_COMMANDS as Map<string, ServedCommand>;
+  const known = [...commands];
+  const restore = () => known.forEach(([name, command]) => commands.set(name, command));
+  const period = { beginAgeMs: 1, endAgeMs: 0, member: "" };
+  const platform = createPlatform();
+  let { server, address } = serve(new FakeBackend());
+  const source = new RpcSource(() => RpcClient.connect(platform, address, ""), CLOCK, {
+    ...NOT_FOREIGN,
+    report: () => Promise.resolve(fakeReport({ name: "foreign" })),
   });
-}
+  try {
+    for (const name of ["report", "diagnose", "history"]) commands.delete(name);
+    equal((await source.report()).name, "foreign");
+    await rejects(source.history(period), /does not support the request. If it is HashiCorp's/);
+    const { promise: ended, resolve: onEnd } = Promise.withResolvers<void>();
+    await source.watch(() => {}, onEnd);
+    server.close();
+    await ended;
+    restore();
+    const backend = new FakeBackend();
+    ({ server, address } = serve(backend));
+    deepEqual(await source.history(period), await backend.findHistory(period));
+    equal((await source.report()).name, "x");
+  } finally {
+    restore();
+    source.close();
+    server.close();
+  }
+});

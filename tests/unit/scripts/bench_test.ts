@@ -112,8 +112,8 @@ Deno.test("parseBenchOptions() accepts a leading --, and refuses unknown options
     false,
   ]);
   deepEqual(parseBenchOptions(["--only", "ping,start"]).only, ["ping", "start"]);
-  throws(() => parseBenchOptions(["--fast"]), /unknown argument --fast/);
-  throws(() => parseBenchOptions(["--against", "--quick"]), /--against needs a value/);
+  throws(() => parseBenchOptions(["--fast"]), /Unknown option '--fast'/);
+  throws(() => parseBenchOptions(["--against", "--quick"]), /'--against' argument is ambiguous/);
 });
 
 Deno.test("findProgram() searches PATH for a name, and makes a path absolute, because agents run elsewhere", () => {

@@ -6,6 +6,7 @@ import { quickSources } from "../../../scripts/check/tiers.ts";
 /** The places that break a rule, although no verdict depends on them. An entry excuses so many violations in its file. */
 const EXCEPTIONS: Readonly<Record<string, readonly [count: number, why: string]>> = {
   "tests/campaign/main.ts": [4, "The command prints its progress."],
+  "tests/released/stored_test.ts": [1, "It sets the agents' clocks to the day of their files."],
   "tests/support/web_farm.ts": [1, "The web servers are slow, so that a restart meets running requests."],
   "tests/support/forger.ts": [1, "It paces the floods of the full tier."],
   "tests/support/slow_link.ts": [1, "It delays the packets of the full tier."],

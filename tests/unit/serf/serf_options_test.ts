@@ -11,7 +11,6 @@ Deno.test("resolveSerfOptions() returns Serf's defaults", () => {
   deepEqual(rest, {
     broadcastTimeoutMs: 5000,
     directMembersMax: 32,
-    relaysEvents: true,
     leavePropagateDelayMs: 1000,
     reapIntervalMs: 15_000,
     reconnectIntervalMs: 30_000,

@@ -8,10 +8,10 @@ import { deploymentsOf } from "./rest_rules.ts";
 
 /** The present set, the retained one, and two good ones. */
 const KEPT_MAX = 4;
-/** Log messages for the injected faults, in both the current and the pre-1.9.0 wording. */
+/** Log messages for the injected faults. */
 const NOTICED = {
-  "noticed: a damaged piece from a peer": /A piece of (?:file set|the files) .* is damaged/,
-  "noticed: a damaged kept copy": /Stored file set .* is damaged|The kept files .* are damaged/,
+  "noticed: a damaged piece from a peer": /A piece of file set .* is damaged/,
+  "noticed: a damaged kept copy": /Stored file set .* is damaged/,
   "noticed: no room": /the files need .* on its disk/,
   "noticed: lost files": /no live member has/,
 };

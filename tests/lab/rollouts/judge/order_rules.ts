@@ -33,17 +33,17 @@ export class OrderRules {
    */
   #overtaken(command: Command): void {
     const { label, lines, startMs } = command;
-    if (command.isRollback || command.isOld) return;
+    if (command.isRollback) return;
     if (command.values("file").length === 0) return;
     const sentMs = lines.find(({ text }) => /^Sending .*: done/.test(text))?.atMs ?? 0;
     const rivals = this.ledRuns.filter(({ command: other, run }) =>
-      run.name === command.name && !other.isRollback && !other.isOld &&
+      run.name === command.name && !other.isRollback &&
       startMs + GOSSIP_MS < other.startMs && other.startMs < sentMs
     );
     for (const { command: rival, host, run: { number } } of rivals) {
       const own = this.ledRuns.findLast((led) => led.command === command && led.host === host)?.run;
       const atMs = own?.startMs ?? sentMs;
-      if (own?.agent.isOld || !isCalm(this.world, [host, command.host, rival.host], startMs, atMs)) continue;
+      if (!isCalm(this.world, [host, command.host, rival.host], startMs, atMs)) continue;
       // A rollout that waits for the turn of a third one takes a new place.
       if (this.#othersOpen(command, startMs, atMs).some((other) => other !== rival)) continue;
       const text = `${label} runs on ${host.name} after ${rival.label}, which began later`;

@@ -34,11 +34,11 @@ export class RollbackRules {
 
   judge(): void {
     for (const [index, command] of this.#commands.entries()) {
-      const { sequel, exitCode, isRollback, isOld } = command;
+      const { sequel, exitCode, isRollback } = command;
       if (sequel !== undefined) this.#expect(command, "auto", exitCode === 1, `exits with ${exitCode}`);
       if (!isRollback) continue;
       for (const run of this.#runsOf(command)) this.#destination(command, run);
-      if (isOld || exitCode === undefined || !takesPart(this.world, command.host, command)) continue;
+      if (exitCode === undefined || !takesPart(this.world, command.host, command)) continue;
       const others = this.#overlapping(command);
       for (const other of others) this.#stop(command, other);
       if (others.length > 0) continue;
@@ -53,7 +53,6 @@ export class RollbackRules {
     const sends = `sends ${host.name} to ${payload}`;
     this.#expect(command, "untouched", selects(command, host) !== NO, `${sends}, but has not selected it`);
     if (command.payload !== "") return this.#expect(command, "named", payload === command.payload, sends);
-    if (command.isOld && this.#continuesNamed(command, payload)) return;
     const hasWorked = this.world.hosts.some(({ runs, skips }) =>
       runs.some((run) => run.payload === payload && run.startMs < startMs && this.#mayHaveWorked(run)) ||
       skips.some((skip) => skip.payload === payload && skip.atMs < startMs)
@@ -64,23 +63,11 @@ export class RollbackRules {
     this.#expect(command, "never-worked", hasWorked || wasRetained, `${sends}, which has never worked`);
   }
 
-  /**
-   * Version 1.5.0 finishes an unfinished rollback directly before it, even if the operator named a bad version there.
-   * Its own failed attempts may come in between.
-   */
-  #continuesNamed(command: Command, payload: string): boolean {
-    const isAttempt = (each: Command) =>
-      each.isOld && each.isRollback && each.payload === "" && !each.hasSucceeded;
-    const named = this.#commands.slice(0, this.#commands.indexOf(command))
-      .findLast((each) => !each.isRefused && !isAttempt(each));
-    return named !== undefined && named.isRollback && named.payload === payload && named.exitCode !== 0;
-  }
-
   /** It stops the open rollouts with a common target, and no others. */
   #stop(command: Command, other: Command): void {
     const { world } = this;
     const isAutomatic = this.#triggerOf(command) !== undefined;
-    if (!other.isRollout || other.isRollback || other.isOld || isAutomatic) return;
+    if (!other.isRollout || other.isRollback || isAutomatic) return;
     const common = world.hosts.filter((host) => selects(command, host) !== NO && selects(other, host) !== NO);
     const mayBeOthers = world.commands.some((each) =>
       each !== command && (each.isRollback || each.has("stop")) && each.startMs <= other.endMs &&

@@ -29,8 +29,6 @@ export class Command {
   stoppedMs = Infinity;
   /** The rollback of `-auto-rollback`. It counts as a command of its own, and gets all further output. */
   sequel: Command | undefined;
-  /** True if its host had version 1.5.0. */
-  readonly isOld: boolean;
   /** The retained value of its name on its host, for a command that can send one: "" for none, undefined if unknown. */
   valueBefore: string | undefined;
   valueAfter: string | undefined;
@@ -47,7 +45,6 @@ export class Command {
     this.#stage = stage;
     this.args = line.split(" ");
     this.startMs = stage.nowMs;
-    this.isOld = host.oldExecutable !== undefined;
     this.ended = this.#end.promise;
   }
 

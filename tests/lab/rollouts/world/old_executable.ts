@@ -1,17 +1,17 @@
-/** Loads the code of a released version from the history of the repository, so that simulated hosts can run it. */
+/** Loads the code of the last release from the history of the repository, so that simulated hosts can run it. */
 import { existsSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { RELEASED_COMMIT } from "../../../../scripts/support/released_commit.ts";
 import { LIB, loadModules, sourcesIn } from "./modules.ts";
 import type { Executable } from "./program.ts";
 
-const COMMIT_OF_1_5_0 = "0a01fadc";
 const ROOT = fileURLToPath(new URL("../", LIB));
 /** The simulator makes objects of these modules, and the agent tests their classes. So both must use the same ones. */
 const SHARED = ["base/address.ts", "base/errors.ts", "base/timer_heap.ts"];
 
-export async function loadOldExecutable(commit: string = COMMIT_OF_1_5_0): Promise<Executable> {
-  const copy = new URL(`../build/simulated-release-${commit}/`, LIB);
-  if (!existsSync(copy)) await copySource(commit, copy);
+export async function loadOldExecutable(): Promise<Executable> {
+  const copy = new URL(`../build/simulated-release-${RELEASED_COMMIT}/`, LIB);
+  if (!existsSync(copy)) await copySource(RELEASED_COMMIT, copy);
   await loadModules(new URL("lib/", copy));
   const { runCli } = await import(new URL("lib/cli/all_commands.ts", copy).href);
   return runCli;

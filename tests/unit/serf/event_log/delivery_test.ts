@@ -7,10 +7,10 @@ import { MsgpackWriter } from "../../../../lib/wire/msgpack_writer.ts";
 import {
   batchedEvent,
   eventLogFixture,
+  extendedFixture,
   logIdOf,
   logMessage,
   makeEngine,
-  modernFixture,
   NO_LOG_LISTENER,
 } from "../../../support/fakes/serf_parts.ts";
 import { createLogMessage, decodeLogMessage } from "../../../../lib/serf/event_log/log_messages.ts";
@@ -266,14 +266,14 @@ for (const [when, end] of Object.entries(HANDOVER_ENDS)) {
   });
 }
 
-Deno.test("a handover contacts older agents only while events are waiting to be gossiped", () => {
+Deno.test("a handover contacts standard agents only while events are waiting to be gossiped", () => {
   const f = eventLogFixture(["a"]);
-  f.join("older", new Uint8Array(0));
+  f.join("standard", new Uint8Array(0));
   const contacted = [];
   f.memberlist.pushPullWith = (address) => contacted.push(address);
   for (const name of ["first", "second"]) f.eventLog.sender.send(name, null, false);
   f.eventLog.sender.handOver(() => {});
-  deepEqual(contacted.splice(0), [f.table.get("older").address]);
+  deepEqual(contacted.splice(0), [f.table.get("standard").address]);
   for (let round = 0; round < 20; round++) f.broadcasts.fill({ reserve: () => true, add() {} });
   f.eventLog.sender.handOver(() => {});
   deepEqual(contacted, []);
@@ -296,7 +296,7 @@ Deno.test("a shutdown sends and acknowledges the unsent events, and then sends n
 
 /** Starts an event log that saves its positions on `disk`. */
 function startOn(disk: SimDisk) {
-  const { engine, clock, delivered } = modernFixture(["a"]);
+  const { engine, clock, delivered } = extendedFixture(["a"]);
   const parts = createLogParts(engine, NO_LOG_LISTENER);
   const storage = disk.open();
   const earlier = continueEarlierRun(engine, parts, { ending: "stopped", eventTime: 0n }, storage);
@@ -360,9 +360,9 @@ Deno.test("a burst is backed up in batches that fit in a TCP message, and the re
   deepEqual(keeper.heard(), names);
 });
 
-Deno.test("a member with only older peers sends each event to one of them at once, and never runs out of backlog space", () => {
+Deno.test("a member with only standard peers sends each event to one of them at once, and never runs out of backlog space", () => {
   const f = eventLogFixture([]);
-  f.join("older", new Uint8Array(0));
+  f.join("standard", new Uint8Array(0));
   let acknowledged = 0;
   for (let i = 0; i < 5_000; i++) {
     f.eventLog.sender.send("e", new Uint8Array(450), false, () => acknowledged++);

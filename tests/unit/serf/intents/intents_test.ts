@@ -270,14 +270,14 @@ Deno.test("a leave is repeated for a peer that missed it, but only if the member
 
 Deno.test("D.8: a leave from a push/pull is gossiped only for a failed member, and not if one of HashiCorp's agents has failed", () => {
   const cases = [[failed, left, 1], [alive, left, 0], [failed, failed, 0]] as const;
-  for (const [status, olderStatus, gossiped] of cases) {
-    const f = partsFixture(["a", "older"]);
-    const modernMeta = encodeMeta(new Map(), 5);
-    for (const name of ["me", "a"]) f.nodeEvents.onUpdate(makeNode(name, "127.0.0.1", 7946, modernMeta));
+  for (const [status, standardStatus, gossiped] of cases) {
+    const f = partsFixture(["a", "standard"]);
+    const extendedMeta = encodeMeta(new Map(), 5);
+    for (const name of ["me", "a"]) f.nodeEvents.onUpdate(makeNode(name, "127.0.0.1", 7946, extendedMeta));
     f.table.setStatus(f.table.get("a")!, status);
-    f.table.setStatus(f.table.get("older")!, olderStatus);
+    f.table.setStatus(f.table.get("standard")!, standardStatus);
     f.intents.onListedLeft(5n, "a");
-    equal(queuedLeaves(f).length, gossiped, `${status} ${olderStatus}`);
+    equal(queuedLeaves(f).length, gossiped, `${status} ${standardStatus}`);
   }
 });
 

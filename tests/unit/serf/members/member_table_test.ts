@@ -164,26 +164,26 @@ Deno.test("MemberTable erases 100,000 members in time comparable to adding them"
   ok(eraseMs <= 20 * addMs, `${eraseMs} ms against ${addMs} ms`);
 });
 
-Deno.test("MemberTable.isAllModern is false while an older member is alive or leaving", () => {
+Deno.test("MemberTable.isAllExtended is false while a standard member is alive or leaving", () => {
   const table = new MemberTable(new SimClock(), () => {});
-  const modern = (name: string) => makeNode(name, "127.0.0.1", 7946, encodeMeta(new Map(), 5));
-  table.add(modern("a"), alive, 0n);
-  equal(table.isAllModern, true);
-  const older = table.add(makeNode("b"), alive, 0n);
+  const extended = (name: string) => makeNode(name, "127.0.0.1", 7946, encodeMeta(new Map(), 5));
+  table.add(extended("a"), alive, 0n);
+  equal(table.isAllExtended, true);
+  const standard = table.add(makeNode("b"), alive, 0n);
   for (const status of [alive, leaving, left, failed, alive]) {
-    table.setStatus(older, status);
-    equal(table.isAllModern, status === left || status === failed);
-    equal(table.countOlder(status), 1);
+    table.setStatus(standard, status);
+    equal(table.isAllExtended, status === left || status === failed);
+    equal(table.countStandard(status), 1);
   }
-  table.refresh(older, modern("b"));
-  equal(table.isAllModern, true);
-  table.refresh(older, makeNode("b"));
-  equal(table.isAllModern, false);
+  table.refresh(standard, extended("b"));
+  equal(table.isAllExtended, true);
+  table.refresh(standard, makeNode("b"));
+  equal(table.isAllExtended, false);
   const another = table.add(makeNode("c"), leaving, 0n);
-  equal(table.isAllModern, false);
+  equal(table.isAllExtended, false);
   table.erase(another);
-  table.erase(older);
-  equal(table.isAllModern, true);
+  table.erase(standard);
+  equal(table.isAllExtended, true);
 });
 
 Deno.test("a member's record has the copies of services that its metadata advertises", () => {

@@ -90,7 +90,6 @@ Deno.test("encodeMeta() adds the extension level from protocol 3 on, if the tags
   const role = new Map([["role", "web"]]);
   equal(toHex(encodeMeta(role, 2)), "776562");
   equal(extensionLevelOf(encodeMeta(role, 3)), 3);
-  equal(extensionLevelOf(encodeMeta(role, 5, [], [], false)), 2, "a member that does not relay events");
   for (const [bytes, level] of [[511, 3], [512, 0]] as const) {
     const meta = encodeMeta(new Map([["k", "v".repeat(bytes - 7)]]), 5);
     deepEqual([meta.length, extensionLevelOf(meta)], [512, level]);

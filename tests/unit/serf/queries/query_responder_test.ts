@@ -10,7 +10,7 @@ import {
   ResponseFlag,
 } from "../../../../lib/serf/queries/query_messages.ts";
 import { ascii, makeNode } from "../../../support/fakes/serf.ts";
-import { modernFixture, partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
+import { extendedFixture, partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
 
 type Fixture = ReturnType<typeof partsFixture>;
 
@@ -302,7 +302,7 @@ const RECEIPT = ResponseFlag.ack | ResponseFlag.receipt;
 
 /** Receives a direct query from the member `asker`, and keeps it open as a handler would. */
 function withOpenQuery(options = {}) {
-  const f = modernFixture(["asker"], options);
+  const f = extendedFixture(["asker"], options);
   f.world.onQuery = (query) => query.claim();
   f.router.onMessage(queryMessage(DIRECT));
   f.sent.length = 0;

@@ -11,7 +11,7 @@ import { decodeUserEvent } from "../../../../lib/serf/events/event_messages.ts";
 import { MessageType } from "../../../../lib/memberlist/messages/message_type.ts";
 import { SerfMessageType } from "../../../../lib/serf/gossip/message_type.ts";
 import { ascii, makeNode } from "../../../support/fakes/serf.ts";
-import { modernFixture, partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
+import { extendedFixture, partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { StreamQueue } from "../../../../lib/serf/queries/stream_queue.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
@@ -225,7 +225,7 @@ Deno.test("a query waits for a named member that is leaving, but not for members
 });
 
 Deno.test("a direct query is no longer retried for members that responded or failed", () => {
-  const f = modernFixture(["done", "failed", "slow"]);
+  const f = extendedFixture(["done", "failed", "slow"]);
   send(f, { filterNodes: ["done", "failed", "slow"] });
   const { lTime, id } = queryIn(f.sent[0]);
   const receipt = ResponseFlag.ack | ResponseFlag.receipt;
@@ -239,7 +239,7 @@ Deno.test("a direct query is no longer retried for members that responded or fai
 });
 
 Deno.test("only the retry of a direct query is relayed, and it keeps the original payload", () => {
-  const f = modernFixture(["target", "relay"]);
+  const f = extendedFixture(["target", "relay"]);
   const payload = ascii("v1");
   send(f, { filterNodes: ["target"] }, payload);
   payload.fill(0);
@@ -250,7 +250,7 @@ Deno.test("only the retry of a direct query is relayed, and it keeps the origina
 });
 
 Deno.test("a long direct query is sent and retried over TCP until it is cancelled", () => {
-  const f = modernFixture(["a"]);
+  const f = extendedFixture(["a"]);
   const running = send(f, { filterNodes: ["a"], isRequest: true }, new Uint8Array(4_000));
   f.clock.runFor(500);
   equal(f.streams.length, 1);
@@ -264,16 +264,16 @@ Deno.test("a long direct query is sent and retried over TCP until it is cancelle
 });
 
 Deno.test("a request needs exactly one target, and only a direct request may exceed the query size limit", () => {
-  const f = modernFixture(["a", "b"]);
-  f.join("older", NONE);
+  const f = extendedFixture(["a", "b"]);
+  f.join("standard", NONE);
   throws(() => send(f, { filterNodes: ["a", "b"], isRequest: true }), { name: "StateError" });
-  for (const params of [{ filterNodes: ["a"] }, { filterNodes: ["older"], isRequest: true }]) {
+  for (const params of [{ filterNodes: ["a"] }, { filterNodes: ["standard"], isRequest: true }]) {
     throws(() => send(f, params, new Uint8Array(4_000)), { name: "SizeLimitError" });
   }
 });
 
 Deno.test("a query in a burst goes directly to its live targets, but is gossiped in a large cluster", () => {
-  const f = modernFixture(["a", "b", "failed"]);
+  const f = extendedFixture(["a", "b", "failed"]);
   f.fail("failed");
   const targetsOf = (params) => (send(f, params), takeTargets(f.sent).filter(Boolean));
   deepEqual(targetsOf({}), []);

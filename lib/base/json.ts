@@ -1,0 +1,10 @@
+/** Parses JSON that may be damaged or hostile. */
+
+/** @returns undefined if the text is not JSON. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Queries the members to find out which of them match a rollout's filters and which cannot take part. No state is
+ * modified.
+ */
+import { compareBytewise } from "../../base/go_text.ts";
+import { hasLeft, isCallable } from "../../peers/roster.ts";
+import { hasExtension } from "../../serf/extension.ts";
+import { MemberStatus } from "../../serf/members/member.ts";
+import type { MemberRecord } from "../../serf/members/member_table.ts";
+import { FilterCheck } from "../../support/regex/filter_check.ts";
+import type { RolloutPlan } from "../model/progress.ts";
+import type { Settings } from "../model/request.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import type { Fleet } from "./fleet.ts";
+import { checkPlainWords, selectByTags, whyNobody } from "./tag_filters.ts";
+
+/** Members that failed within this time of each other may be on the other side of a network partition. */
+const TOGETHER_MS = 120_000;
+
+/** The result of applying a rollout's filters to the member list. */
+export interface SelectedMembers {
+  /** Sorted by name. */
+  readonly all: readonly MemberRecord[];
+  readonly selected: readonly MemberRecord[];
+  /** The members with a handler, inside and outside the selection respectively. Only members that were asked count. */
+  readonly targets: readonly string[];
+  readonly outside: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
+
+/**
+ * @param asksAll false to ask only the members that could match the filters.
+ * @throws {Error} if the selection is invalid, or probably not what the user meant.
+ */
+export async function findMembers(
+  { roster, clock, calls }: Cluster,
+  fleet: Fleet,
+  { filterNodes, alsoNodes, ...settings }: Settings,
+  asksAll: boolean,
+): Promise<SelectedMembers> {
+  const filterTags = new Map(Object.entries(settings.filterTags));
+  const unknown = filterNodes.find((name) => roster.member(name) === undefined);
+  if (unknown !== undefined) throw new Error(`The cluster has no member '${unknown}'`);
+  await new FilterCheck(clock).check(filterTags);
+  const all = roster.members().toSorted((a, b) => compareBytewise(a.name, b.name));
+  const wanted = new Set(filterNodes);
+  const named = all.filter(({ name }) => wanted.size === 0 || wanted.has(name));
+  const tagged = (members: readonly MemberRecord[]) =>
+    members.map((member) => ({ member, name: member.name, tags: fleet.tagsOf(member) }));
+  const kept = new Set(alsoNodes);
+  const select = async () => {
+    // `-auto-rollback` acts only on the hosts that its rollout selected.
+    const candidates = alsoNodes !== undefined && settings.isAutomatic ? [] : named;
+    const matching = new Set(
+      (await selectByTags(tagged(candidates), filterTags, clock)).map(({ name }) => name),
+    );
+    return new Set(named.filter(({ name }) => matching.has(name) || kept.has(name)));
+  };
+  // Only the member itself knows whether a health check's tag counts for selection.
+  const mayHaveTag = ({ copies }: MemberRecord) =>
+    copies?.some(({ service }) => filterTags.has(service)) ?? true;
+  const likely = await select();
+  const asked = asksAll ? all : named.filter((member) => likely.has(member) || mayHaveTag(member));
+  fleet.facts.clear();
+  await calls.askEach(
+    namesOf(asked.filter(isCallable)),
+    async (name) => await fleet.ask(name) ?? await fleet.ask(name),
+  );
+  const selected = await select();
+  const isTarget = ({ name }: MemberRecord) => fleet.facts.get(name)?.isTarget;
+  const targets = [...selected].filter(isTarget);
+  return {
+    all,
+    selected: [...selected],
+    targets: namesOf(targets),
+    outside: namesOf(all.filter((member) => !selected.has(member) && isTarget(member))),
+    warnings: selected.size === 0
+      ? [await whyNobody(tagged(named), filterTags, clock)]
+      : checkPlainWords(tagged(alsoNodes === undefined ? targets : []), filterTags),
+  };
+}
+
+/** True if `-tag` no longer selects one of these targets, because a handler has changed its tags. */
+export async function hasLostTargets(
+  { roster, clock }: Cluster,
+  fleet: Fleet,
+  { filterTags }: Settings,
+  targets: readonly string[],
+): Promise<boolean> {
+  if (Object.keys(filterTags).length === 0) return false;
+  const tagged = targets.flatMap((name) => roster.member(name) ?? [])
+    .map((member) => ({ name: member.name, tags: fleet.tagsOf(member) }));
+  return (await selectByTags(tagged, new Map(Object.entries(filterTags)), clock)).length < tagged.length;
+}
+
+/** Groups the members that cannot take part by reason. */
+export function absentOf({ facts }: Fleet, members: readonly MemberRecord[]): Absent {
+  return {
+    down: namesOf(members.filter(({ status }) => status === MemberStatus.failed)),
+    silent: namesOf(members.filter((member) => isCallable(member) && !facts.has(member.name))),
+    older: namesOf(members.filter((member) => member.status === MemberStatus.alive && !hasExtension(member))),
+    left: namesOf(members.filter((member) => hasLeft(member) || facts.get(member.name)?.isLeaving)),
+  };
+}
+
+/**
+ * The members outside the selection that lack this version or have not answered. They could deploy it at once if it
+ * were retained.
+ */
+export function behindOutside(
+  fleet: Fleet,
+  { all, selected, outside }: SelectedMembers,
+  version: string,
+): string[] {
+  const inside = new Set(selected);
+  const { silent } = absentOf(fleet, all.filter((member) => !inside.has(member)));
+  return [...outside.filter((name) => fleet.facts.get(name)!.current !== version), ...silent];
+}
+
+/**
+ * True if this agent may be on the minority side of a network partition. Members outside the selection count only if
+ * this agent is cut off from most of the cluster.
+ */
+export function isMinority(fleet: Fleet, { all, selected, targets, outside }: SelectedMembers): boolean {
+  const lostOf = (members: readonly MemberRecord[]) => {
+    const possible = members.filter(hasExtension);
+    const failed = possible.filter(({ status }) => status === MemberStatus.failed);
+    return largestGroup(failed) + absentOf(fleet, possible).silent.length;
+  };
+  return lostOf(selected) > targets.length + outside.length || lostOf(all) > fleet.facts.size;
+}
+
+/**
+ * The largest number of these members that may have failed together. Failures learned through a push/pull have no known
+ * time, so they always count.
+ */
+function largestGroup(failed: readonly MemberRecord[]): number {
+  const seen = failed.filter(({ reason: { kind } }) => kind !== "listedGone" && kind !== "listedFailed");
+  const times = seen.map(({ goneMs }) => goneMs).sort((a, b) => a - b);
+  let largest = 0;
+  let first = 0;
+  for (let last = 0; last < times.length; last++) {
+    while (times[last]! - times[first]! > TOGETHER_MS) first++;
+    largest = Math.max(largest, last - first + 1);
+  }
+  return largest + failed.length - seen.length;
+}
+
+function namesOf(members: readonly MemberRecord[]): string[] {
+  return members.map(({ name }) => name);
+}

@@ -1,0 +1,128 @@
+/** Builds the plan for a manual or automatic rollback, using the decision logic in lib/deploy/rollback. */
+import { versionIn } from "../../retained/entry.ts";
+import type { Origin, RollbackPlan, RolloutPlan } from "../model/progress.ts";
+import type { RollbackMark } from "../model/release.ts";
+import { markOf, type Settings } from "../model/request.ts";
+import type { Revision } from "../../retained/revision.ts";
+import {
+  identityKey,
+  identityOf,
+  isCompatible,
+  labelOf,
+  type VersionIdentity,
+} from "../model/version_identity.ts";
+import { presentVersions } from "../rollback/alternatives.ts";
+import { checkDestinations } from "../rollback/guard.ts";
+import { type DeploymentHistory, lastRunOf, releasesOf } from "../rollback/history.ts";
+import { knownVersions } from "../rollback/named_version.ts";
+import { decideRetention, leftOutBy } from "../rollback/retention.ts";
+import { brokenByRollback, routesOf } from "../rollback/routes.ts";
+import { rollbackWarnings } from "../rollback/warnings.ts";
+import { changedFiles } from "./changed_files.ts";
+import { Fleet } from "../fleet/fleet.ts";
+import { askHistory, payloadOf } from "../fleet/histories.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
+import type { SelectedMembers } from "../fleet/member_selection.ts";
+import { RollbackAdvice } from "./rollback_advice.ts";
+import { fleetStateOf } from "./rollback_facts.ts";
+
+/**
+ * Adds the rollback details to a plan: which targets roll back, to which versions, and whether a version is retained.
+ * @param until the rollback's revision, or undefined before its first turn.
+ */
+export async function planRollback(
+  leader: LeaderContext,
+  fleet: Fleet,
+  settings: Settings,
+  members: SelectedMembers,
+  plan: RolloutPlan,
+  until: Revision | undefined,
+): Promise<RolloutPlan> {
+  const history = await askHistory(leader, fleet, settings, members);
+  const mark = markOf(settings, until);
+  const routes = routesOf(history, mark);
+  const { isAutomatic = false } = settings;
+
+  const facts = { fleet, members, history };
+  const state = fleetStateOf(facts, identityOf(settings), isAutomatic);
+  const retention = decideRetention(history, routes, { ...state, hasStarted: until !== undefined });
+  checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
+
+  const { retains, offered, warning } = retention;
+  const targets = [...history.hosts.keys()];
+  const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
+  const running = new Set([...routes.destinations.keys(), ...routes.stranded, ...offered]);
+  const staying = targets.filter((name) => !running.has(name));
+  const changed = await changedFiles(leader, history, routes.destinations);
+  const broken = brokenByRollback(history, mark, routes);
+  const isDone = running.size === 0 && !retains && !isAutomatic;
+  const advice = isDone && await new RollbackAdvice(leader, settings, facts).afterAutoRollback(mark);
+  const wayBack: RollbackPlan = {
+    ...await describeRoutes(leader, history, settings, mark, routes.destinations),
+    retains,
+    ...changed.length > 0 && { changedFiles: changed },
+    running: [...routes.destinations.keys()].filter((name) => lastState(name) === "running"),
+    ...running.size === 0 && { present: presentVersions(history) },
+    ...advice && { advice },
+    ...routes.stranded.length > 0 && { stranded: routes.stranded },
+    ...broken.length > 0 && { broken },
+    ...routes.value === "taken-back" && !retains && !history.hasOtherTargets && { keepsBadValue: true },
+  };
+  return {
+    ...withoutUnanswered(plan, targets),
+    failing: [...new Set([...state.failing, ...routes.stranded])],
+    // The plan lists the hosts that it skips as `current`.
+    current: staying,
+    outside: [...staying.filter((name) => state.current.has(name)), ...members.outside],
+    ...routes.forgotten.length > 0 && { forgotten: routes.forgotten },
+    warnings: [
+      ...plan.warnings,
+      ...rollbackWarnings(history, mark, routes, changed),
+      ...warning ? [warning] : [],
+    ],
+    wayBack,
+  };
+}
+
+/** Moves the targets that did not report their records to the plan's `silent` list. */
+function withoutUnanswered(plan: RolloutPlan, targets: readonly string[]): RolloutPlan {
+  const answered = new Set(targets);
+  return {
+    ...plan,
+    targets,
+    silent: [...plan.silent, ...plan.targets.filter((name) => !answered.has(name))],
+  };
+}
+
+/** Describes the versions for the client, and adds the payloads for hosts that don't return to the main version. */
+async function describeRoutes(
+  leader: LeaderContext,
+  history: DeploymentHistory,
+  settings: Settings,
+  mark: RollbackMark,
+  destinations: ReadonlyMap<string, VersionIdentity>,
+): Promise<Omit<RollbackPlan, "retains" | "running">> {
+  const main = identityOf(settings);
+  const releases = releasesOf(history);
+  const known = [...knownVersions(history, releases), ...mark.versions];
+  const runs = [...history.hosts.values()].flatMap((host) => host.runs);
+  const originOf = (identity: VersionIdentity): Origin => {
+    const isOne = (each: { readonly version?: string }) => isCompatible(identityOf(each), identity);
+    const { by = "", from = "", ageMs = 0 } = releases.findLast(isOne) ?? runs.find(isOne) ?? {};
+    return { version: labelOf(identity, known), by, from, ageMs };
+  };
+  const differing = [...destinations].filter(([member, { version, files }]) =>
+    version !== main.version || files !== main.files && history.hosts.get(member)!.takesFiles
+  );
+  const groups = Map.groupBy(differing, ([, identity]) => identityKey(identity)).values();
+  const others = await Promise.all(Array.from(groups, async (same) => {
+    const identity = same[0]![1];
+    const payload = await payloadOf(leader, history, identity);
+    return { ...identity, payload, label: labelOf(identity, known), members: same.map(([member]) => member) };
+  }));
+  return {
+    from: mark.versions.toReversed().map(originOf),
+    to: { ...versionIn(settings), version: labelOf(main, known) },
+    ...others.length > 0 && { others },
+  };
+}

@@ -1,0 +1,106 @@
+/**
+ * Determines which releases a rollback undoes and which version it restores. If that is ambiguous, the user is shown
+ * the running versions and a suggested command.
+ */
+import { errorText } from "../../base/error_text.ts";
+import type { RolloutPlan } from "../model/progress.ts";
+import type { RollbackMark } from "../model/release.ts";
+import {
+  type RollbackRequest,
+  type Settings,
+  settingsOf,
+  withMark,
+  withoutForwardOptions,
+} from "../model/request.ts";
+import type { Revision } from "../../retained/revision.ts";
+import { identityOf } from "../model/version_identity.ts";
+import { checkRoutes } from "../rollback/guard.ts";
+import { type DeploymentHistory, Refusal } from "../rollback/history.ts";
+import { routesOf } from "../rollback/routes.ts";
+import { markLastRelease, markOwnRelease, markReleasesAfter } from "../rollback/scope.ts";
+import { payloadOf } from "../fleet/histories.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
+import { RollbackAdvice } from "./rollback_advice.ts";
+import { askForRollback } from "./rollback_facts.ts";
+
+/**
+ * Stops this event's rollouts that include any of these targets, or all of its rollouts if `targets` is undefined.
+ * @returns true if a rollout was stopped.
+ */
+export type StopOthers = (targets: readonly string[] | undefined) => Promise<boolean>;
+
+/**
+ * Plans a rollback for `serf rollback`.
+ * @param plan builds the plan from the settings.
+ * @throws {Error} if the rollback is ambiguous or unsafe.
+ */
+export async function planRequestedRollback<Planned>(
+  leader: LeaderContext,
+  request: RollbackRequest,
+  stop: StopOthers,
+  plan: (settings: Settings) => Promise<Planned>,
+): Promise<Planned> {
+  const settings = withoutForwardOptions(settingsOf({ ...request, payload: null }));
+  // Fetch the history before stopping anything, because it shows which releases are still running.
+  const facts = await askForRollback(leader, settings);
+  const { history } = facts;
+  const hasStopped = await stop(history.selected && [...history.selected]);
+  try {
+    const mark = request.version === undefined
+      ? markLastRelease(history)
+      : markReleasesAfter(history, request.version);
+    return await plan(await rollbackSettings(leader, settings, history, mark));
+  } catch (cause) {
+    const stopped = hasStopped ? ["The rollout in progress was stopped"] : [];
+    const advice = cause instanceof Refusal
+      ? [await new RollbackAdvice(leader, settings, facts).afterRefusal(cause, request.version)]
+      : [];
+    throw new Error([errorText(cause), ...stopped, ...advice].join(". "), { cause });
+  }
+}
+
+/**
+ * Plans a rollback for `-auto-rollback`, which acts only on the hosts that its rollout selected.
+ * @param revision the failed release's revision.
+ * @throws {Error} if the rollback is ambiguous or unsafe.
+ */
+export async function planAutoRollback<Planned>(
+  leader: LeaderContext,
+  forward: Settings,
+  { targets, down, silent, isRepeat }: RolloutPlan,
+  revision: Revision,
+  plan: (settings: Settings) => Promise<Planned>,
+): Promise<Planned> {
+  const own = keepingHosts(withoutForwardOptions(forward), [...targets, ...down, ...silent]);
+  const settings = { ...own, isAutomatic: true };
+  const facts = await askForRollback(leader, settings);
+  try {
+    const mark = markOwnRelease(facts.history, identityOf(settings), revision);
+    return await plan(await rollbackSettings(leader, settings, facts.history, mark));
+  } catch (cause) {
+    if (!(cause instanceof Refusal) || isRepeat) throw cause;
+    const advice = await new RollbackAdvice(leader, settings, facts).afterRefusal(cause);
+    throw new Error(`${cause.message}. ${advice}`, { cause });
+  }
+}
+
+/**
+ * Completes a rollback's settings with the releases to undo and the version that most hosts return to.
+ * @throws {Refusal} if the rollback is ambiguous or unsafe.
+ */
+async function rollbackSettings(
+  leader: LeaderContext,
+  settings: Settings,
+  history: DeploymentHistory,
+  mark: RollbackMark,
+): Promise<Settings> {
+  const routes = routesOf(history, mark);
+  checkRoutes(history, mark, routes, settings.isAutomatic ?? false);
+  const payload = await payloadOf(leader, history, routes.main);
+  return withMark({ ...keepingHosts(settings, history.selected ?? []), ...routes.main, payload }, mark);
+}
+
+/** Keeps these members selected, so that the rollback still includes them if a handler changes their tags. */
+function keepingHosts(settings: Settings, members: Iterable<string>): Settings {
+  return Object.keys(settings.filterTags).length === 0 ? settings : { ...settings, alsoNodes: [...members] };
+}

@@ -1,0 +1,54 @@
+/** Members that cannot take part in deployments: library members, and agents of an unsupported release. */
+import { BatchLease } from "../../../lib/deploy/leases/batch_lease.ts";
+import { serveEmptySurveys } from "../../../lib/peers/capability.ts";
+import { PeerCalls } from "../../../lib/peers/peer_calls.ts";
+import { encodeTags, ExtensionLevel } from "../../../lib/serf/members/tags.ts";
+import { deepEqual, equal, match } from "../../support/assert.ts";
+import { bytesOf, type FleetHost, startLed } from "./fleet.ts";
+
+/** `viewer` sees `host` announce the extension level of an unsupported release. */
+function seeAsUnsupported(viewer: FleetHost, { name }: FleetHost): void {
+  const member = viewer.agent.serf.member(name);
+  Object.assign(member, { meta: Uint8Array.of(...encodeTags(member.tags, 5), ExtensionLevel.services) });
+}
+
+Deno.test("A rollout leaves out a host of an unsupported release, and says so", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2);
+  seeAsUnsupported(leader, h2);
+  const rollout = await fleet.plan(leader, "v1");
+  await fleet.finish(rollout);
+  deepEqual([rollout.outcome.summary, rollout.outcome.exitCode], ["Done: 1 ok. Too old: h2", 2]);
+  deepEqual([h1.payloads, h2.payloads], [["v1"], []]);
+});
+
+Deno.test("A host refuses a run from a leader of an unsupported release", async () => {
+  const [fleet, leader, h1] = await startLed(1);
+  seeAsUnsupported(h1, leader);
+  match(
+    (await fleet.rollOut(leader, "v1"))[0],
+    /^h1 failed it needs a leader with version .* Upgrade the agent on h0$/,
+  );
+  deepEqual(h1.payloads, []);
+});
+
+const LIBRARY_MEMBERS = {
+  "this release": ({ agent, clock }: FleetHost) => serveEmptySurveys(new PeerCalls(agent.serf, clock)),
+  "the previous release": ({ agent }: FleetHost) => agent.serf.extension.onRequest = () => bytesOf("{}"),
+};
+
+for (const [release, makeLibraryMember] of Object.entries(LIBRARY_MEMBERS)) {
+  Deno.test(`Library members of ${release} are not arbiters, so two rollouts never hold the same batch lease`, async () => {
+    const [fleet, ...hosts] = await startLed(5);
+    for (const host of hosts.slice(0, 3)) makeLibraryMember(host);
+    const [first, second] = hosts.slice(0, 2).map(({ name: from, agent: { serf }, clock }, index) => {
+      // A second `PeerCalls` takes over the incoming requests.
+      const { onRequest } = serf.extension;
+      const calls = new PeerCalls(serf, clock);
+      serf.extension.onRequest = onRequest;
+      const owner = { ownerId: index + 1, name: `deploy${index}`, version: "v1", by: "", from };
+      return new BatchLease({ roster: serf, calls, clock }, owner);
+    });
+    equal(await fleet.until(first.acquire(["batch-reboot"], true)), undefined);
+    equal((await fleet.until(second.acquire(["batch-reboot"], true)))?.name, "deploy0");
+  });
+}
