@@ -13,3 +13,8 @@ export const CORRECTED_FLAGS: readonly (readonly [before: string, now: string, w
 
 /** Agents that start or end otherwise than those of the released version, and the reason. */
 export const CORRECTED_STARTS: readonly (readonly [why: string, agentCase: AgentCase])[] = [];
+
+/** The fields that a command's JSON output no longer has. */
+export const REMOVED_FIELDS: readonly (readonly [field: RegExp, why: string])[] = [
+  [/^sim .*: \.falseAlarms(Ms)?$/, "They were aliases of falsePositives and falsePositivesMs."],
+];

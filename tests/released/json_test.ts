@@ -1,6 +1,7 @@
 /** JSON output and HTTP answers have all fields of the released version. */
 import { deepEqual, ok } from "../support/assert.ts";
 import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../lab/agents.ts";
+import { REMOVED_FIELDS } from "./corrections.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased } from "./released.ts";
 import type { Finding } from "../../lib/doctor/finding.ts";
@@ -65,7 +66,7 @@ testReleased(
           ] as const
         ) lost.push(...lostFields(before, after).map((path) => `${command[0]} (${who}): ${path}`));
       }
-      deepEqual(lost, []);
+      deepEqual(lost.filter((field) => !REMOVED_FIELDS.some(([removed]) => removed.test(field))), []);
     }),
 );
 

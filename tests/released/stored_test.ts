@@ -91,7 +91,7 @@ async function check(has, start, directory, env): Promise<void> {
     const runsIn = (json) =>
       JSON.parse(json).deployments[0].runs.map((
         { version, files, state, way, by },
-      ) => [version, files, state, way, by]);
+      ) => [version, files, state, way, by]).sort();
     const stored = await Deno.readTextFile(`${directory}/deployed.json`);
     deepEqual(runsIn(await run("deployed", "-format=json", "-history", "deploy")), runsIn(stored));
     match(await run("deployed", "broken"), /FAILED .* exit status 3/);

@@ -1,4 +1,5 @@
 /** Tests the answers of the HTTP API. */
+import { RELEASE } from "../../../lib/version.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { eventsOf, withServer } from "../../support/http_client.ts";
 import { fakeMemberReport, fakeReport } from "../../support/fakes/http_source.ts";
@@ -116,6 +117,7 @@ Deno.test("HTTP API: a recent diagnosis is reused, but not for a request that ad
       writtenAtMs: 2,
       findings: [],
       links: { a: [] },
+      version: RELEASE,
     });
   });
 });
