@@ -81,8 +81,8 @@ export async function withMemberFiles<T>(
 }
 
 /**
- * Opens a file in the snapshot's directory, or logs a warning if that fails. The failure is not fatal, because earlier
- * versions did not need write access to the directory, and existing setups may not grant that access.
+ * Opens a file in the snapshot's directory, or logs a warning if that fails. The failure is not fatal, because a setup
+ * for HashiCorp's agent may grant write access to the snapshot alone.
  */
 async function openBeside(
   path: string,

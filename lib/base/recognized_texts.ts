@@ -17,7 +17,7 @@ export const NO_NAME_VOTES = "No member voted on which agent owns the name";
 export const SNAPSHOT_IGNORED = "Ignoring the snapshot";
 export const UNSAVED_CHANGES = "The latest changes to";
 
-// The doctor and the history match these fragments. Other members and stored histories have them too, so don't reword them.
+// The doctor and the history match these fragments. Peers and stored histories have them, so don't reword them.
 /** Starts the failure message of a host that cannot get a version's files from any other member. */
 export const NO_FILE_SOURCE = "no live member";
 /** Starts the summary of a rollout in which every target succeeded or was skipped. */

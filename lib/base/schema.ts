@@ -50,7 +50,7 @@ export function described<T>(schema: Schema<T>, description: string): Schema<T> 
 }
 
 /**
- * Gives a field a different name in messages and files than in the code, because other members and existing files use that name.
+ * Gives a field a different name in messages and files than in the code, so that the code can rename it.
  * {@linkcode repair} and {@linkcode readStored} translate it, and {@linkcode toStored} translates it back.
  */
 export function storedAs<T>(storedName: string, schema: Schema<T>): Schema<T> {

@@ -65,8 +65,8 @@ export function agentOfInheritedCluster(cluster: string, host: TokenHost): Local
 /**
  * Returns the RPC address that the cluster's agent published on this host.
  *
- * HashiCorp's agents do not publish an address, and neither do agents that are not running as a service. To support these
- * agents, this function falls back to the default address when `cluster` is the default cluster.
+ * HashiCorp's agents do not publish an address, and neither do agents that are not running as a service. To support
+ * these agents, this function falls back to the default address when `cluster` is the default cluster.
  */
 function addressOf(cluster: string, host: TokenHost): string | undefined {
   const published = isClusterName(cluster) ? publishedAddress(cluster, host) : undefined;

@@ -13,8 +13,8 @@ export interface UserEvent {
   /** True if the receiver may skip this event when a newer event has the same name. */
   readonly coalesce: boolean;
   /**
-   * The event's position in its sender's event log. Absent if a standard member sent the event, or if the event arrived in
-   * a push/pull from a standard member.
+   * The event's position in its sender's event log. Absent if a standard member sent the event, or if the event arrived
+   * in a push/pull from a standard member.
    */
   readonly id?: EventNumber;
   /** True if a newer event with the same name was already delivered. Applies only to events that allow coalescing. */

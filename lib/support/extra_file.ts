@@ -1,6 +1,6 @@
 /**
- * Manages `SNAPSHOT.extra`, a JSON key-value store for deployment state. Unknown keys are preserved, so the data survives
- * a downgrade. See interfaces.md 5.
+ * Manages `SNAPSHOT.extra`, a JSON key-value store for deployment state. Unknown keys are preserved, so the data
+ * survives a downgrade. See interfaces.md 5.
  */
 import type { Clock, Logger, Storage } from "../base/ports.ts";
 import { readStored, type Schema } from "../base/schema.ts";

@@ -280,7 +280,8 @@ export class ClusterFeed {
         if (event.event === "member-reap") this.#announced.delete(member.name);
         else this.#announced.set(member.name, member);
       }
-      // If a member's tags leave no room for its copies, an added or removed tag is the only sign of a drain or a health check change.
+      // If a member's tags leave no room for its copies, an added or removed tag is the only sign of a drain or a
+      // health check change.
       const hasOtherKeys = event.members.some(({ name, tags }) =>
         keysOf(members.get(name)?.tags) !== keysOf(tags)
       );

@@ -14,8 +14,8 @@
  * `--logs` adds the logs of the agents.
  *
  * With `--files`, the rollouts include files, and the faults and rules focus on them. With `--releases`, each seed is a
- * long history of releases and rollbacks with few disturbances. With `--upgrade`, that history starts on the last release,
- * whose code must be in the repository's git history.
+ * long history of releases and rollbacks with few disturbances. With `--upgrade`, that history starts on the last
+ * release, whose code must be in the repository's git history.
  *
  * The exit code is 1 after a breach.
  */

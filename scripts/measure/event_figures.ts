@@ -4,8 +4,8 @@
  * ```
  * deno run -A scripts/measure/event_figures.ts --seeds 100 --sizes 10,100,1000 --rate 20
  * ```
- * Each member sends at least one event, `--rate` events per second in all. With `--standard`, the members follow the rules
- * of HashiCorp's agents.
+ * Each member sends at least one event, `--rate` events per second in all. With `--standard`, the members follow the
+ * rules of HashiCorp's agents.
  */
 import { parseArgs } from "node:util";
 import { costOf, lastEventMs, partitionMs, singleEventsMs } from "../../tests/lab/events/figures.ts";

@@ -1,4 +1,4 @@
-/** A cluster that runs the released version and an application replaces its own agents with the recipe of docs/maintenance.md, and goes back. */
+/** A cluster of the released version upgrades itself with the recipe in docs/maintenance.md, and goes back. */
 import { OLDEST_SUPPORTED, RELEASE } from "../../lib/version.ts";
 import { STATIC } from "../lab/binaries.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
@@ -51,7 +51,10 @@ testServices(
   },
 );
 
-/** All hosts get the released version and the handlers for `upgrade` and `motd`. The web servers also get the application. */
+/**
+ * All hosts get the released version and the handlers for `upgrade` and `motd`. The web servers also get the
+ * application.
+ */
 async function startCluster(
   hosts: readonly BootedDebian[],
   shared: string,

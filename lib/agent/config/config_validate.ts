@@ -130,7 +130,7 @@ function requireClusterName(name: string): string {
 /**
  * Checks that the snapshot doesn't share its path with the history file, tags file or keyring file.
  *
- * Sharing a path with the tags file or keyring file only causes a warning, because earlier releases allowed this.
+ * Sharing a path with the tags file or keyring file only causes a warning, because such an agent can run.
  * Existing tags and keys are safe: the agent refuses to write a snapshot over a file that contains other data.
  * @throws {ConfigError} if `history_path` and `snapshot_path` refer to the same file.
  */

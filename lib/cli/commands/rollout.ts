@@ -26,8 +26,8 @@ export default defineCommand({
     "version.",
     "The exit code is 1 if any target failed or never began deploying. It is 2 if all targets succeeded " +
     "but some selected members could not take part. This happens when a member is down, doesn't answer, or " +
-    "cannot take part, as with HashiCorp's agent. If you press Ctrl-C, the command starts no more deployments and waits " +
-    "for those in progress.",
+    "runs HashiCorp's agent. If you press Ctrl-C, the command starts no more deployments and waits for " +
+    "those in progress.",
   ],
   flags: [
     ...START_FLAGS,

@@ -2,8 +2,8 @@
  * This folder contains the types, schemas and messages shared by clients and the rest of the deployment code. Its
  * modules hold no state and never contact other members. Start with this file and phases.ts.
  *
- * This file defines a request to deploy a version on one host. A request is created by a rollout, by an event, or when the host
- * catches up on a version that it missed.
+ * This file defines a request to deploy a version on one host. A request is created by a rollout, by an event, or when
+ * the host catches up on a version that it missed.
  */
 import type { RetainedEntry } from "../../retained/entry.ts";
 import type { Intent } from "./release.ts";

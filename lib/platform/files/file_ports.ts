@@ -68,7 +68,9 @@ export interface FileDisk {
    * @throws {Error} naming an entry that could not be removed, after removing everything that could.
    */
   remove(name: string): Promise<void>;
-  /** The text of this agent's marker in the directory; "" if it has none. Works before {@linkcode list}. Never rejects. */
+  /**
+   * The text of this agent's marker in the directory; "" if it has none. Works before {@linkcode list}. Never rejects.
+   */
   readMarker(): Promise<string>;
   /**
    * Replaces and syncs this agent's marker, which also tells other agents that it stores file sets here. Pass undefined

@@ -80,8 +80,8 @@ function belongsTo(
 }
 
 /**
- * Returns the highest Lamport time in the position file, which is normally in the `clock` field. In old files, which have
- * no `node` field, the `joined` field may hold a higher time.
+ * Returns the highest Lamport time in the position file, which is normally in the `clock` field. In old files, which
+ * have no `node` field, the `joined` field may hold a higher time.
  */
 function timeOf(lines: readonly PositionLine[]): LamportTime {
   const { node, joined } = lines[0]!;

@@ -61,7 +61,7 @@ export class EventIntake {
       return result;
     }
     this.#onNumbered(event, message, clock.nowMs(), Infinity);
-    // Rebroadcast the event even if this node already fetched it, because standard members cannot fetch and rely on gossip.
+    // Rebroadcast the event even if this node already fetched it, because standard members rely on gossip.
     this.#gossipOnce(event.id);
     return undefined;
   }

@@ -12,8 +12,8 @@ import type { LogParts } from "./log_parts.ts";
 /** The timeout for handing events over to other members. */
 const HAND_OVER_MS = 2_000;
 /**
- * The maximum number of standard members that this node sends its pending events to at shutdown. Any remaining agents get
- * the events through periodic push/pulls.
+ * The maximum number of standard members that this node sends its pending events to at shutdown. Any remaining agents
+ * get the events through periodic push/pulls.
  */
 const STANDARD_MEMBERS_MAX = 16;
 
@@ -69,8 +69,8 @@ export class EventSender {
     });
     this.#handOvers.add(limit);
     clock.arm(limit, HAND_OVER_MS);
-    // Standard members cannot fetch events, so send them the events in a push/pull. A push/pull covers the last 512 ticks
-    // of the Lamport clock.
+    // Standard members cannot fetch events, so send them the events in a push/pull. A push/pull covers the last 512
+    // ticks of the Lamport clock.
     const isStandard = !this.#intake.isExtended;
     const standard = this.#queued > 0
       ? peers.sample(STANDARD_MEMBERS_MAX, ({ isExtended }) => isStandard || !isExtended)

@@ -40,7 +40,7 @@ const OPTIONS = resolveCoordinateOptions();
 const ORIGIN = freshCoordinate(OPTIONS);
 
 /**
- * Writes and reads the event log summary that follows the coordinate in a ping ack. Standard members ignore the summary.
+ * Writes and reads the event log summary that follows the coordinate in a ping ack. Standard members ignore it.
  */
 export interface AckTrailer {
   summary(): Uint8Array;

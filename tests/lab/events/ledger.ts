@@ -36,7 +36,9 @@ export class Ledger {
   hasTrueClocks = true;
   readonly #isOrdered: boolean;
 
-  /** @param isOrdered false beside standard members, where order, the newest event and exact reports are not promised. */
+  /**
+   * @param isOrdered false beside standard members, where order, the newest event and exact reports are not promised.
+   */
   constructor(isOrdered: boolean) {
     this.#isOrdered = isOrdered;
   }
