@@ -31,6 +31,14 @@ Deno.test("A host refuses a run from a leader of an unsupported release", async 
   deepEqual(h1.payloads, []);
 });
 
+Deno.test("A host accepts a leader whose extension level it doesn't see, as after stale gossip", async () => {
+  const [fleet, leader, h1] = await startLed(1);
+  const member = h1.agent.serf.member(leader.name);
+  Object.assign(member, { meta: encodeTags(member.tags, 5) });
+  await fleet.rollOut(leader, "v1");
+  deepEqual(h1.payloads, ["v1"]);
+});
+
 const LIBRARY_MEMBERS = {
   "this release": ({ agent, clock }: FleetHost) => serveEmptySurveys(new PeerCalls(agent.serf, clock)),
   "the previous release": ({ agent }: FleetHost) => agent.serf.extension.onRequest = () => bytesOf("{}"),

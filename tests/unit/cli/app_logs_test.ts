@@ -2,7 +2,7 @@
 import { parseApp } from "../../../lib/app/app.ts";
 import { serveLogs } from "../../../lib/app/journal.ts";
 import { LogFollower } from "../../../lib/cli/app/log_follower.ts";
-import { askForHistory, pageRequest } from "../../../lib/cli/app/log_query.ts";
+import { Answers, askForHistory, pageRequest } from "../../../lib/cli/app/log_query.ts";
 import { sleep } from "../../../lib/support/timing.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { FakePlatform } from "./fake_platform.ts";
@@ -259,4 +259,13 @@ Deno.test("app logs -follow names a new host that does not respond", async () =>
   const web2 = add("web2");
   web2.respond = () => web2.state = "down";
   equal((await pass(30))[1], "No log from web2: it did not respond. Retrying\n");
+});
+
+Deno.test("-exclude does not apply to the dots that end a shortened line", () => {
+  const answers = new Answers([], { process: "", count: 10, search: { exclude: ["..."], count: 10 } });
+  const lines = [{ atUs: 1, process: "web", text: `${"x".repeat(4_000)}...` }];
+  const payload = new TextEncoder().encode(JSON.stringify({ processes: ["web"], lines, isCut: false }));
+  answers.onRecord({ type: "response", from: "web1", payload });
+  deepEqual([...answers.failures], []);
+  deepEqual(answers.byMember.get("web1").lines.length, 1);
 });
