@@ -19,7 +19,7 @@ COPY LICENSE packaging/THIRD_PARTY_LICENSES* /usr/share/doc/serf/
 EXPOSE 7946/tcp 7946/udp
 # The container ends with the agent. With this variable, the agent first waits for its running handlers.
 ENV container=oci
-# Where commands find their token after `serf init -dir=/etc/serf -access=group`.
+# Where commands find their token after `serf init -dir=/etc/serf`.
 ENV SERF_TOKEN_DIR=/etc/serf/run
 # The agent leaves the cluster. After a SIGTERM, the others would report it as failed.
 STOPSIGNAL SIGINT

@@ -8,7 +8,7 @@ home=/var/lib/serf
 add_accounts() {
   getent passwd _serf >/dev/null ||
     useradd --system --user-group --no-create-home --home-dir "$home" --shell /usr/sbin/nologin _serf
-  # Its members may deploy after `serf init -access=group`.
+  # Its members may deploy after `serf init`.
   getent group serf >/dev/null || groupadd --system serf
   [ -e "$home" ] || [ -L "$home" ] || install -d -m 755 -o _serf -g "$(id -g _serf)" "$home"
   if lacks_home; then set_home; fi

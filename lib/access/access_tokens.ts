@@ -1,6 +1,7 @@
 /** Holds the tokens that RPC and HTTP clients use to authenticate. */
 import { isSameToken } from "./token.ts";
 import type { Role } from "./roles.ts";
+import { SERVICE_TOKEN_DIR } from "./token_files.ts";
 
 export interface AccessToken {
   /** The name that the audit log shows for this token. */
@@ -8,6 +9,8 @@ export interface AccessToken {
   readonly role: Role;
   /** The secret that the client sends. Never logged. */
   readonly token: string;
+  /** For a guest: the directory with the tokens, if commands must be told where it is. */
+  readonly tokenDir?: string;
 }
 
 /** The implicit token that every client gets if no tokens are configured. */
@@ -22,6 +25,7 @@ export class AccessTokens {
   // At most one entry for each token in the configuration.
   #tokens: readonly AccessToken[];
   #issued: readonly AccessToken[] = [];
+  #guest = GUEST;
   // At most one listener for each server.
   readonly #listeners: (() => void)[] = [];
 
@@ -37,7 +41,7 @@ export class AccessTokens {
   /** The rights of a client that has sent no token. Undefined if every client must send one. */
   get initial(): AccessToken | undefined {
     if (this.#tokens.length > 0) return undefined;
-    return this.#issued.length > 0 ? GUEST : NO_TOKEN;
+    return this.#issued.length > 0 ? this.#guest : NO_TOKEN;
   }
 
   /** True if a client without a token may do everything. */
@@ -46,8 +50,10 @@ export class AccessTokens {
   }
 
   /** Adds the tokens that the agent generated for `token_dir`. They survive reloads. */
-  issue(tokens: readonly AccessToken[]): void {
+  issue(tokens: readonly AccessToken[], tokenDir = SERVICE_TOKEN_DIR): void {
     this.#issued = tokens;
+    // Commands find the directory of a service by themselves.
+    if (tokenDir.split("@")[0] !== SERVICE_TOKEN_DIR) this.#guest = { ...GUEST, tokenDir };
   }
 
   /** Compares only the configured tokens. */

@@ -1,6 +1,7 @@
 /** Logs administrative commands and rejected requests, along with the token name and the client's address. */
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
+import { shellWord } from "../base/shell_command.ts";
 import type { AccessToken } from "./access_tokens.ts";
 import type { Role } from "./roles.ts";
 import { HOW_TO_GET_A_TOKEN, NEEDS_ROLE, TOKEN_FILES, USE_SUDO } from "./token_files.ts";
@@ -36,8 +37,11 @@ export class AuditLog {
 }
 
 /** The error text for a command that the client's role does not allow. */
-export function refusalText(command: string, needed: Role, { name, role }: AccessToken): string {
+export function refusalText(command: string, needed: Role, { name, role, tokenDir }: AccessToken): string {
   const denial = `Permission denied: ${neededRoleText(command, needed)}`;
+  if (tokenDir !== undefined) {
+    return `${denial}. As a user who can read the tokens, set SERF_TOKEN_DIR=${shellWord(tokenDir) ?? "DIR"}`;
+  }
   if (role === "guest") return `${denial}. ${needed === "admin" ? USE_SUDO : HOW_TO_GET_A_TOKEN}`;
   const isFromFile = TOKEN_FILES.some((file) => file.name === name);
   return `${denial}. The role of '${name}' is ${role}${isFromFile ? `. ${USE_SUDO}` : ""}`;

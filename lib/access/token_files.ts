@@ -22,7 +22,7 @@ export const ADDRESS_FILE = "address";
 
 export const TOKEN_PREFIX = "serf-token-";
 
-/** Commands recognize a refused guest by these two phrases, so don't reword them. */
+/** Commands recognize a refused guest by this phrase, so don't reword it. */
 export const NEEDS_ROLE = "needs a token with the role";
 export const USE_SUDO = "Use sudo";
 

@@ -2,6 +2,7 @@
  * The Agent class, which connects Serf to real sockets, a log and files. Methods that wait for the cluster return
  * promises.
  */
+import { withoutSecret } from "../base/misplaced_secret.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { errorText } from "../base/error_text.ts";
 import { JoinError } from "../base/errors.ts";
@@ -15,6 +16,7 @@ import type { QueryParams } from "../serf/queries/query_sender.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { AgentConfig, ReloadResult } from "./config/agent_config.ts";
 import { AgentKeys } from "./agent_keys.ts";
+import { makePrivate } from "./file_modes.ts";
 import { AgentLogger } from "./log/agent_logger.ts";
 import { RequestLog } from "./log/request_log.ts";
 import { AgentMetrics, type AgentReadings } from "./metrics/agent_metrics.ts";
@@ -110,6 +112,7 @@ export class Agent {
     const outlet = new EventOutlet(platform.clock, logger);
     const disk = new DiskWatch(platform, logger);
     const history = await AgentHistory.open(config, platform.clock, disk, logger);
+    if (history.isStored) await makePrivate([config.historyPath], platform.files, logger);
     const observed = new MemberHistory(platform.clock, (conflict) => history.onNameConflict(conflict));
     try {
       const started = await startSerf(config, platform, logger, metrics, disk, {
@@ -172,7 +175,9 @@ export class Agent {
     this.transport = transport;
     this.#outlet = outlet;
     this.keys = new AgentKeys(logger, serf.keys);
-    if (config.keyringFile === "") this.keys.warnOfConfiguredKey(this.inquiries.nextStart);
+    if (started.rotatedKeys !== undefined) {
+      this.keys.watchConfiguredKey(serf.memberlist.keyring!, started.rotatedKeys, this.inquiries.nextStart);
+    }
     outlet.subscribe((event) => {
       this.reporter.onEvent(event);
       this.handlers.onEvent(event);
@@ -236,7 +241,8 @@ export class Agent {
   }
 
   /** Like {@linkcode join}, but does not log a failure. */
-  tryJoin(texts: readonly string[], replay: boolean): Promise<number> {
+  tryJoin(given: readonly string[], replay: boolean): Promise<number> {
+    const texts = given.map(withoutSecret);
     return this.followJoin(texts, replay, this.contact(texts, replay));
   }
 

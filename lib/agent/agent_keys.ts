@@ -7,9 +7,9 @@ import type { AgentSettings } from "./config/agent_config.ts";
 import type { NextStart } from "../report/next_start.ts";
 import { keyFingerprint } from "./diagnosis/key_fingerprint.ts";
 import type { PacedTrial } from "./diagnosis/paced_trial.ts";
+import type { RotatedKeys } from "./rotated_keys.ts";
 
-const CONFIGURED_TEXT =
-  "The configuration still has the removed key. Write the new key into it before the agent restarts";
+const CONFIGURED_TEXT = "The configuration still has an old key. Write the new key into it";
 
 /** Logs each request to change or list the encryption keys, and passes it to Serf. */
 export class AgentKeys {
@@ -21,14 +21,23 @@ export class AgentKeys {
     this.#keys = keys;
   }
 
-  /**
-   * Sets up a warning that appears when a user removes a key that is still in the configuration. Unless a keyring file
-   * is used, the removed key would come back after a restart.
-   */
-  warnOfConfiguredKey(nextStart: PacedTrial<NextStart | undefined>): void {
-    this.#keys.warningOnRemoval = (key, done) => {
-      const removed = keyFingerprint(key);
-      void nextStart.runBriefly().then((next) => done(next?.keys.includes(removed) ? CONFIGURED_TEXT : ""));
+  /** For an agent without a keyring file: warns after each change until the configuration has the primary key. */
+  watchConfiguredKey(
+    keyring: Keyring,
+    rotated: RotatedKeys,
+    nextStart: PacedTrial<NextStart | undefined>,
+  ): void {
+    this.#keys.warningOnChange = (key, done) => {
+      const known = [key.slice(), ...keyring.list(), rotated.configured];
+      void nextStart.runBriefly().then((next) => {
+        // The configuration may have been given an earlier rotation's key, without a restart since.
+        const configured = next?.keys[0] ?? keyFingerprint(rotated.configured);
+        const found = known.find((each) => keyFingerprint(each) === configured);
+        if (found !== undefined) rotated.configured = found;
+        if (configured === keyFingerprint(keyring.primary)) return done("");
+        const isBridged = found !== undefined && rotated.bridgesRestarts;
+        done(isBridged ? CONFIGURED_TEXT : `${CONFIGURED_TEXT} before the agent restarts`);
+      });
     };
   }
 

@@ -15,10 +15,12 @@ import type { AgentOption } from "./config/agent_option.ts";
 import { AGENT_OPTIONS } from "./config/agent_options.ts";
 import { orExplain, orExplainAsync, toConfigError } from "../support/config_error.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
+import { makePrivate, privateFiles, roleOfEveryUser } from "./file_modes.ts";
 import { type DeployFiles, type MemberFiles, withMemberFiles } from "./member_files.ts";
 import { HostIdentity } from "./host_identity.ts";
 import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
 import { createKeyring } from "./gossip_keys.ts";
+import { RotatedKeys } from "./rotated_keys.ts";
 import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts";
 import { readTagsFile } from "./tags_file.ts";
 import { ExtraFile } from "../support/extra_file.ts";
@@ -38,6 +40,8 @@ export interface StartedSerf extends LaunchedSerf, DeployFiles {
   readonly recordStorage: RecordStorage | undefined;
   readonly extras: ExtraFile;
   readonly fileSupport: FileSupport;
+  /** Undefined unless the agent has a key, but no keyring file. */
+  readonly rotatedKeys: RotatedKeys | undefined;
 }
 
 /**
@@ -74,7 +78,10 @@ export async function startSerf(
         await identity.discardImageState(config.snapshotPath, logger);
         await tags.restore(checks);
         const recordStorage = await files.openRecords(isFromImage);
-        const keyring = await createKeyring(keys);
+        await makePrivate(privateFiles(tagsConfig), platform.files, logger);
+        const rotatedKeys = config.encryptKey &&
+          new RotatedKeys(config.encryptKey, tagsConfig.snapshotPath, platform, disk, logger);
+        const keyring = await createKeyring(await rotatedKeys?.restore() ?? keys);
         if (keyring !== undefined) setVerification(keyring, config, logger);
         const port = new SharedPort();
         const launch: SerfLaunch = {
@@ -86,7 +93,9 @@ export async function startSerf(
             ...callbacks,
             isFromImage,
             metrics,
-            saveKeys: keySaver(config, platform, disk),
+            saveKeys: rotatedKeys === undefined
+              ? keySaver(config, platform, disk)
+              : (keys, done) => void rotatedKeys.save(keys).then(() => done()),
           },
           onEvent,
           sharePort: (gossip) => port.around(gossip),
@@ -103,7 +112,7 @@ export async function startSerf(
           setBytesMax: config.filesSizeLimit,
           versionsKept: config.filesVersionsKept,
         };
-        return { tags, recordStorage, extras, fileSupport, ...files.forDeploy, ...launched };
+        return { tags, recordStorage, extras, fileSupport, rotatedKeys, ...files.forDeploy, ...launched };
       } catch (error) {
         tags.stop();
         throw error;
@@ -205,11 +214,11 @@ function resolveOptions(config: SerfConfig, tags: ReadonlyMap<string, string>): 
   });
 }
 
-async function openSnapshot({ snapshotPath }: AgentConfig, disk: DiskWatch): Promise<Storage | undefined> {
-  if (snapshotPath === "") return undefined;
+async function openSnapshot(config: AgentConfig, disk: DiskWatch): Promise<Storage | undefined> {
+  if (config.snapshotPath === "") return undefined;
   return await orExplainAsync(
     "Failed to setup snapshot: failed to open snapshot",
-    () => disk.open(snapshotPath),
+    () => disk.open(config.snapshotPath, roleOfEveryUser(config) === undefined ? { mode: 0o600 } : {}),
   );
 }
 

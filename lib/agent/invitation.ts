@@ -26,7 +26,7 @@ export const INVITATION = objectOf({
   label: TEXT,
   /** DNS names and member addresses to join. */
   addresses: listOf(TEXT),
-  /** True if the new host should set `token_dir`, as with `serf init -access=group`. */
+  /** True if the new host should set `token_dir`, as the first host does by default. */
   isRestricted: FLAG,
   /** The cluster name. Omitted for the default cluster. */
   cluster: TEXT,

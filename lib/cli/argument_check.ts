@@ -2,14 +2,16 @@
  * Detects likely mistakes in command-line arguments. For example, if `$NAME` is empty in
  * `serf agent -node $NAME -encrypt=KEY`, then `-encrypt=KEY` is read as the node name.
  *
- * If a mistake disables a security flag, the command fails. Other mistakes cause only a warning, so that existing
- * scripts and service files keep working. Messages never quote an argument that might be a secret.
+ * If a mistake would do harm, the command fails. Other mistakes cause only a warning, so that existing scripts and
+ * service files keep working. Messages never quote an argument that might be a secret.
  */
+import { HIDDEN } from "../base/misplaced_secret.ts";
 import { printableLine } from "../base/printable.ts";
 import { unicodePattern } from "../base/unicode_pattern.ts";
-import type { FlagSpec, GivenFlag, ParsedFlags } from "./flags.ts";
+import type { Files } from "../platform/platform.ts";
+import { flagNamed, type FlagSpec, type GivenFlag, type ParsedFlags } from "./flags.ts";
 import type { CommandSpec } from "./help.ts";
-import { hasKey, HIDDEN, hideKeys } from "./hidden_key.ts";
+import { hasKey, hideKeys } from "./hidden_key.ts";
 
 /**
  * Matches a flag that follows any kind of space. Text pasted from a web page can contain spaces such as U+00A0, which
@@ -31,7 +33,7 @@ export function argumentWarnings(spec: CommandSpec, flags: ParsedFlags): string[
   const inner = protectingFlags.length === 0 ? [] : innerFlags(spec, flags);
   return [
     ...flagsAsValues.map((arg) => `'${nameIn(arg)}' was read as the value of the flag before it`),
-    ...isIgnored ? [`'serf ${spec.name}' ignores the argument '${firstArgument(spec, flags)}'`] : [],
+    ...isIgnored ? [ignoredArgument(spec, flags)] : [],
     ...flagsInRest.map((arg) => `'${nameIn(arg)}' was not read as a flag. Put it before the other arguments`),
     ...inner.map((name) => `'-${name}' has no effect inside another argument. ${SEPARATE}`),
     ...empty.map((name) => `-${name} has no value, so it is ignored. Check for an unset shell variable`),
@@ -40,8 +42,12 @@ export function argumentWarnings(spec: CommandSpec, flags: ParsedFlags): string[
   ];
 }
 
+export function ignoredArgument(spec: Pick<CommandSpec, "name" | "flags">, flags: ParsedFlags): string {
+  return `'serf ${spec.name}' ignores the argument '${firstArgument(spec, flags)}'`;
+}
+
 /** Warns about `-flag false`, which turns the flag on. `0` and `1` are left out, because they are common payloads. */
-function separateBoolean({ name, value, next = "" }: GivenFlag): string[] {
+export function separateBoolean({ name, value, next = "" }: GivenFlag): string[] {
   if (value !== undefined || !/^(?:true|false|yes|no)$/i.test(next)) return [];
   const meant = /^[ty]/i.test(next);
   return [`'${next}' was read as an argument, not as the value of -${name}. Write -${name}=${meant} instead`];
@@ -52,8 +58,22 @@ function valueWarnings({ name, check }: FlagSpec, { given }: ParsedFlags): strin
   return values.length === 0 ? [] : check?.(name, values) ?? [];
 }
 
-/** Describes a mistake that would disable one of the agent's security flags. Returns undefined if there is none. */
-export function lostProtection(spec: CommandSpec, flags: ParsedFlags): string | undefined {
+/** Describes a mistake that must stop the command. Returns undefined if there is none. */
+export function harmfulMistake(spec: CommandSpec, flags: ParsedFlags, files: Files): string | undefined {
+  const refusals = spec.refusals?.map((refusal) => refusal(flags, files)) ?? [];
+  return lostProtection(spec, flags) ?? refusals.find((text) => text !== undefined) ??
+    exposedSecret(spec, flags);
+}
+
+/** In `serf event deploy -rpc-auth=TOKEN`, the token would go to every member as the payload. */
+function exposedSecret(spec: CommandSpec, { flagsInRest }: ParsedFlags): string | undefined {
+  const arg = flagsInRest.find((arg) => flagNamed(spec.flags, arg)?.isSecret);
+  return arg &&
+    `'${nameIn(arg)}' would be sent to every member as the payload. Put it before the other arguments`;
+}
+
+/** Describes a mistake that would disable one of the agent's security flags. */
+function lostProtection(spec: CommandSpec, flags: ParsedFlags): string | undefined {
   const { protectingFlags } = spec;
   if (protectingFlags === undefined) return undefined;
   const protecting = (args: readonly string[]) =>
@@ -79,7 +99,10 @@ export function lostProtection(spec: CommandSpec, flags: ParsedFlags): string | 
 }
 
 /** Returns the first non-flag argument. Redacts it if it could be a secret, or the rest of a secret flag's value. */
-function firstArgument({ flags: specs }: CommandSpec, { lastFlag, rest }: ParsedFlags): string {
+function firstArgument(
+  { flags: specs }: Pick<CommandSpec, "flags">,
+  { lastFlag, rest }: ParsedFlags,
+): string {
   const isAfterSecret = specs.some(({ name, isSecret }) => name === lastFlag && isSecret === true);
   return isAfterSecret ? HIDDEN : hideKeys(printableLine(rest[0] ?? ""));
 }

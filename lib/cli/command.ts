@@ -3,7 +3,7 @@ import { AssertionError } from "../base/assert.ts";
 import { printableText } from "../base/printable.ts";
 import type { ClientPlatform } from "../platform/platform.ts";
 import { AdviceWatch } from "./advice_watch.ts";
-import { argumentWarnings, lostProtection } from "./argument_check.ts";
+import { argumentWarnings, harmfulMistake } from "./argument_check.ts";
 import { flagErrorLine, strayFlagLine } from "./flag_error_line.ts";
 import { FlagError, ParsedFlags, parseFlags } from "./flags.ts";
 import { type CommandSpec, renderHelp } from "./help.ts";
@@ -63,7 +63,7 @@ export function defineCommand<P extends ClientPlatform = ClientPlatform>(
         flags = parseFlags(spec.flags, args, spec.payloads);
         advice = namesCluster ? undefined : AdviceWatch.of(flags.text("cluster"), host.ui);
         if (advice !== undefined) platform = { ...host, ui: advice.ui };
-        const fault = lostProtection(spec, flags);
+        const fault = harmfulMistake(spec, flags, platform.files);
         if (fault !== undefined) throw new CommandFailure(`Error: ${fault}`);
         for (const warning of argumentWarnings(spec, flags)) platform.ui.err(`Warning: ${warning}\n`);
         return await body({ platform, flags });

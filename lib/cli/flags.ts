@@ -9,6 +9,7 @@ import { parseGoDurationNs } from "../base/go_duration.ts";
 import { goQuote } from "../base/go_text.ts";
 import { PARSE_ERROR, parseGoBool, parseGoInt } from "../base/go_number.ts";
 import { nearestWord } from "../base/spelling.ts";
+import type { Files } from "../platform/platform.ts";
 import { hideKeys } from "./hidden_key.ts";
 
 /** The type of a flag's value. A repeated `list` flag collects all its values. For other flags, the last one wins. */
@@ -46,6 +47,9 @@ export interface FlagSpec {
 
 /** Returns warnings about all the values that were given for the flag `name`. There is at least one value. */
 export type ValueCheck = (name: string, values: readonly string[]) => string[];
+
+/** Describes a harmful mistake in a command line, and the form that works. Returns undefined if there is none. */
+export type Refusal = (flags: ParsedFlags, files: Pick<Files, "stat">) => string | undefined;
 
 /** One occurrence of a flag on the command line. */
 export interface GivenFlag {

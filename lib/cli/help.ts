@@ -1,5 +1,5 @@
 /** Formats the help that `serf COMMAND -h` prints. */
-import type { FlagSpec } from "./flags.ts";
+import type { FlagSpec, Refusal } from "./flags.ts";
 import { wrapText } from "./paint.ts";
 
 /** The description of a command. Its one-line synopsis is in command_table.ts. */
@@ -16,6 +16,8 @@ export interface CommandSpec {
   readonly payloads?: number;
   /** Security-related flags. The command fails if one of them is on the command line but was not parsed as a flag. */
   readonly protectingFlags?: readonly string[];
+  /** Find command lines that would do harm. The command then fails before it starts. See refusals.ts. */
+  readonly refusals?: readonly Refusal[];
 }
 
 const WIDTH = 79;

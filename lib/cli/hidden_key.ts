@@ -1,10 +1,8 @@
 /** Detects encryption keys in text and redacts them, so that they do not appear in messages. */
+import { HIDDEN } from "../base/misplaced_secret.ts";
 
 /** Matches a whole or partial base64 encryption key. Nearly every key contains a capital letter, and few paths do. */
 const KEY = /(?=[a-z0-9+/]*[A-Z])[A-Za-z0-9+/]{22,}=*/g;
-
-/** What messages show in place of a secret. */
-export const HIDDEN = "<hidden>";
 
 /** True if the text contains something that looks like an encryption key. */
 export function hasKey(text: string): boolean {

@@ -7,11 +7,10 @@ import {
   issuerAddress,
   NEEDS_ROLE,
   TOKEN_FILES,
-  TOKEN_PREFIX,
   tokenDirectory,
   type TokenHost,
-  USE_SUDO,
 } from "../access/token_files.ts";
+import { looksLikeSecret } from "../base/misplaced_secret.ts";
 import { sleep } from "../support/timing.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
@@ -36,7 +35,7 @@ const STRAY_QUOTE = unicodePattern(
 );
 
 /** Matches the error that the agent returns when it denies a request from a client with no token (audit_log.ts). */
-const GUEST_REFUSAL = new RegExp(String.raw`${NEEDS_ROLE} \w+\. ${USE_SUDO}`);
+const GUEST_REFUSAL = new RegExp(String.raw`${NEEDS_ROLE} \w+\. (?!The role of)`);
 
 const PASS_TOKEN =
   "The agent requires a token. Put it in SERF_RPC_AUTH, set SERF_RPC_AUTH_FILE to a file that " +
@@ -92,24 +91,23 @@ function tokenFromFile(platform: ClientPlatform): string | undefined {
   try {
     return readSecretFile(path, platform.files);
   } catch (error) {
+    if (looksLikeSecret(path) && attempt(() => platform.files.stat(path)) === undefined) {
+      throw new CommandFailure(
+        "SERF_RPC_AUTH_FILE is not the path of a file, and looks like a token. Put the token in SERF_RPC_AUTH",
+      );
+    }
     throw new CommandFailure(`Error reading SERF_RPC_AUTH_FILE: ${errorText(error)}`, { cause: error });
   }
 }
 
 /**
- * Reads an environment variable, but ignores a token that an agent passed to its own script. Like the token file, that
- * token is meant only for the issuing agent, and the script may be connecting to another.
+ * Reads an environment variable, but ignores a token that a script copied from the token directory for another client.
+ * Like the token file, that token is meant only for the issuing agent, and the script may be connecting to another.
  */
 function userVariable({ flags, platform }: CommandContext, name: string): string | undefined {
   const value = platform.env(name);
   const mayAskAnother = platform.env("SERF_EVENT") ?? platform.env("SERF_CLUSTER") ?? flags.text("cluster");
-  if (mayAskAnother === undefined) return value;
-  const own = findToken(platform)?.token;
-  // In a named cluster, the first health checks run before the agent has written its token files.
-  const isUnpublished = own === undefined && !!platform.env("SERF_CLUSTER") &&
-    !!platform.env("SERF_TOKEN_DIR");
-  const isInherited = isUnpublished ? value?.startsWith(TOKEN_PREFIX) : value === own;
-  return isInherited ? undefined : value;
+  return mayAskAnother !== undefined && value === findToken(platform)?.token ? undefined : value;
 }
 
 /** Returns the RPC token from the flags or the environment. It may be "", and is undefined if none was given. */
@@ -218,7 +216,10 @@ function tokenAdvice(context: CommandContext, failure: string): string | undefin
     if (source === "-rpc-auth") return "-rpc-auth has no value. Check for an unset shell variable";
     return tokenIssuer(context) === undefined ? PASS_TOKEN : whyNoToken(context) ?? HOW_TO_GET_A_TOKEN;
   }
-  return GUEST_REFUSAL.test(failure) ? whyNoToken(context) : undefined;
+  if (!GUEST_REFUSAL.test(failure)) return undefined;
+  const isExplained = failure.includes("SERF_TOKEN_DIR") && source === undefined &&
+    tokenIssuer(context) === undefined;
+  return isExplained ? undefined : whyNoToken(context);
 }
 
 /** Explains why no token from `token_dir` was sent, unless using sudo or joining the `serf` group would fix that. */

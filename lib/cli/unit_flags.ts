@@ -4,9 +4,10 @@ import { readConfigPaths } from "../agent/config/config_file.ts";
 import { type ConfigLayer, mergeLayers } from "../agent/config/config_layer.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
+import { looksLikeSecret } from "../base/misplaced_secret.ts";
 import { agentArguments, UnclearUnit } from "../daemon/validate/unit_command.ts";
 import type { Files, Platform } from "../platform/platform.ts";
-import { lostProtection } from "./argument_check.ts";
+import { harmfulMistake } from "./argument_check.ts";
 import { CommandFailure } from "./command.ts";
 import agent, { readCommandLine } from "./commands/agent.ts";
 import { FlagError, parseFlags } from "./flags.ts";
@@ -22,10 +23,13 @@ export async function unitCommandLine(fallback: readonly string[], platform: Pla
     const bytes = await platform.readPayload("-").catch((error) => {
       throw new UnclearUnit(`its description could not be read (${errorText(error)})`);
     });
-    const commandLine = parse(agentArguments(new TextDecoder().decode(bytes), platform.files));
+    const commandLine = parse(
+      agentArguments(new TextDecoder().decode(bytes), platform.files),
+      platform.files,
+    );
     // `ExecStartPre` may create a file, or it may be a credential, or be in the unit's private /tmp.
     const absent = requiredFiles(commandLine, platform.files).find((path) =>
-      attempt(() => platform.files.stat(path) === undefined)
+      !looksLikeSecret(path) && attempt(() => platform.files.stat(path) === undefined)
     );
     if (absent !== undefined) throw new UnclearUnit(`${absent} does not exist at the moment`);
     return commandLine;
@@ -46,11 +50,11 @@ function requiredFiles({ configPaths = [], ...flags }: CommandLine, files: Files
   return [...configPaths, keyringFile, encryptKeyFile, rpcAuthFile].flatMap((path) => path || []);
 }
 
-function parse(args: readonly string[]): CommandLine {
+function parse(args: readonly string[], files: Files): CommandLine {
   const { spec } = agent;
   try {
     const flags = parseFlags(spec.flags, args, spec.payloads);
-    const fault = lostProtection(spec, flags);
+    const fault = harmfulMistake(spec, flags, files);
     if (fault !== undefined) throw new FlagError(fault);
     return readCommandLine(flags);
   } catch (error) {

@@ -23,15 +23,13 @@ export function localAddress(host: string, port: number): string {
 
 /** An agent without a cluster name sets no variable, like HashiCorp's: its handlers may rely on the default address. */
 export async function clusterVariables(
-  { cluster, rpcAddr, tokenDir }: Pick<AgentConfig, "cluster" | "rpcAddr" | "tokenDir">,
+  { cluster, rpcAddr }: Pick<AgentConfig, "cluster" | "rpcAddr">,
   platform: Platform,
 ): Promise<Variables> {
   if (cluster === "") return {};
   return {
     SERF_CLUSTER: cluster,
     SERF_RPC_ADDR: await orExplainAsync("Error starting RPC listener", () => addressOf(rpcAddr, platform)),
-    // This directory tells a command that its token was inherited, and which address the token is for.
-    ...tokenDir !== "" && { SERF_TOKEN_DIR: platform.files.absolutePath(tokenDir) },
   };
 }
 

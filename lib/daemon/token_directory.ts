@@ -45,7 +45,7 @@ export class TokenDirectory {
       directory.#requireNoForeignFile();
       await directory.#requireNoOtherAgent();
     });
-    access.issue(directory.#tokens);
+    access.issue(directory.#tokens, path);
     return directory;
   }
 
@@ -55,11 +55,9 @@ export class TokenDirectory {
     this.#tokens = TOKEN_FILES.map((file) => ({ ...file, token: newToken(platform.random) }));
   }
 
-  /** Scripts get the token in `SERF_RPC_AUTH`, because HashiCorp's client does not read the token files. */
+  /** Scripts get no token, because a program that they start as another user would inherit it. */
   get scriptVariables(): Record<string, string> {
-    const isSet = (name: string) => this.#platform.env(name) !== undefined;
-    if (isSet("SERF_RPC_AUTH") || isSet("SERF_RPC_AUTH_FILE")) return {};
-    return { SERF_RPC_AUTH: this.#tokens.find(({ role }) => role === "admin")!.token };
+    return { SERF_TOKEN_DIR: this.#path };
   }
 
   /**

@@ -422,7 +422,7 @@ export class EventHandlers {
     void answered.then(() => releaseQuery(event));
     queue.running--;
     if (isSerial(run)) this.#isSerialRunning = false;
-    this.#metrics.sample(`agent.invoke.${script}`, stats.onEnd(start, failure, lastLine));
+    this.#metrics.sample(`agent.invoke.${queue.name}`, stats.onEnd(start, failure, lastLine));
     if (failure !== "") this.onFailure(queue.name, failure);
     watcher?.onEnd(end);
     this.#startWaiting(queue);

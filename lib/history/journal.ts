@@ -71,6 +71,10 @@ export class Journal {
     if (!found.isWhole || found.node !== node) this.#file.outdate();
   }
 
+  get isStored(): boolean {
+    return this.#file !== undefined;
+  }
+
   /**
    * Returns the entries that overlap a period, oldest first. Both bounds are inclusive, in milliseconds since the Unix
    * epoch.

@@ -269,11 +269,11 @@ export interface Platform {
   readonly runtime: RuntimeInfo;
   env(name: string): string | undefined;
   /**
-   * Reads the first line of standard input, without its line end. At a terminal, prompts for `what` with echo off.
-   * @param isWhole if given, a pipe or file is read until this function accepts the text so far, up to 1 MiB.
-   * @throws {Error} when the line is too long, or after Ctrl-C.
+   * Reads a secret from standard input. At a terminal, prompts for `what` with echo off, and reads one line.
+   * @param isWhole a pipe or file is read to its end, or until this function accepts the text so far, up to 1 MiB.
+   * @throws {Error} when the input is too long, or after Ctrl-C.
    */
-  readSecretLine(what: string, isWhole?: (text: string) => boolean): Promise<string>;
+  readSecretLine(what: string, isWhole: (text: string) => boolean): Promise<string>;
   /** Reads all bytes of a small file; `-` means standard input. @throws {Error} if it is too long. */
   readPayload(path: string): Promise<Uint8Array>;
   /** The operating system's host name. @throws {Error} when the system has no host name. */

@@ -62,8 +62,8 @@ export interface SerfEngine extends SerfPorts {
   readonly localName: string;
   /** The encryption keys, or undefined if encryption is off. */
   readonly keyring: Keyring | undefined;
-  /** Supplies the warning to report after a key is removed. See {@linkcode KeyManager.warningOnRemoval}. */
-  warningOnRemoval?: (key: Uint8Array, done: (warning: string) => void) => void;
+  /** Supplies the warning to report after a change of keys. See {@linkcode KeyManager.warningOnChange}. */
+  warningOnChange?: (key: Uint8Array, done: (warning: string) => void) => void;
   readonly onUnknownLeft: EngineListener["onUnknownLeft"];
   readonly memberlist: MemberlistCalls;
   readonly metrics: MetricsSink;

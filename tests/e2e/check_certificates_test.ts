@@ -3,10 +3,10 @@ import type { ServiceCheck } from "../../lib/report/service_checks.ts";
 import { runtimeVersion } from "../../scripts/check/runtime_version.ts";
 import { commandAt, eventually, PATIENCE_MS, withAgents } from "../lab/agents.ts";
 import { isScript, testOurs } from "../lab/binaries.ts";
-import { deepEqual, equal, match, ok } from "../support/assert.ts";
+import { equal, match, ok } from "../support/assert.ts";
 import { type Certificate, Certificates } from "../support/certificates.ts";
 import { RunningChild } from "../support/running_child.ts";
-import { asVersion1 } from "../support/v1_certificates.ts";
+import { asVersion1, withTrailingByte } from "../support/v1_certificates.ts";
 
 interface Case {
   readonly server: Certificate;
@@ -196,7 +196,7 @@ async function denoOf(ours: string): Promise<number[]> {
   return /version = deno (\d+)\.(\d+)\.(\d+)/.exec(info)!.slice(1).map(Number);
 }
 
-testOurs("e2e: from Deno 2.9.8 on, an HTTPS check verifies an X.509 v1 certificate", async (ours) => {
+testOurs("e2e: an HTTPS check accepts no forged or expired X.509 v1 certificate", async (ours) => {
   using made = new Certificates();
   const root = await made.authority("root");
   const issuedBy = async (issuer: Certificate, isExpired = false) => ({
@@ -209,15 +209,44 @@ testOurs("e2e: from Deno 2.9.8 on, an HTTPS check verifies an X.509 v1 certifica
     expired: await issuedBy(root, true),
   };
   const reasons = await reasonsOf(ours, made, cases, serveWithOpenssl);
-  const [major, minor, patch] = await denoOf(ours);
+  const [major, minor] = await denoOf(ours);
   if (major === 2 && minor === 4) {
     for (const reason of Object.values(reasons)) match(reason, /^TLS: .*UnsupportedCertVersion/);
-  } else if (major === 2 && minor === 9 && patch < 8) {
-    // This is the weakness that check-rules.md describes.
-    deepEqual(reasons, { ordinary: "", forged: "", expired: "" });
   } else {
     equal(reasons.ordinary, "");
     match(reasons.forged, /^TLS: .*certificate/);
     match(reasons.expired, /^TLS: .*expired/);
   }
+});
+
+testOurs(
+  "e2e: an HTTPS check accepts no forgery behind a v1 or malformed intermediate certificate",
+  async (ours) => {
+    using made = new Certificates();
+    const root = await made.authority("root");
+    const fakeRoot = await made.authority("root");
+    const middle = await made.authority("middle", { issuer: fakeRoot });
+    const server = await made.server({ issuer: middle });
+    const reasons = await reasonsOf(ours, made, {
+      malformed: { server, chain: withTrailingByte(middle).pem, trusted: root.pem },
+      version1: { server, chain: asVersion1(middle, fakeRoot).pem, trusted: root.pem },
+    });
+    for (const [name, reason] of Object.entries(reasons)) match(reason, /^TLS: /, name);
+  },
+);
+
+testOurs("e2e: an HTTPS check accepts each kind of signature that the runtime supports", async (ours) => {
+  using made = new Certificates();
+  const signedWith = async (keyType: string, signing: string) => {
+    const root = await made.authority("root", { keyType });
+    return { server: await made.server({ issuer: root, signing }), trusted: root.pem };
+  };
+  const reasons = await reasonsOf(ours, made, {
+    rsa: await signedWith("rsa:2048", "-md sha512"),
+    pss: await signedWith("rsa:2048", "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:digest"),
+    p256: await signedWith("ec -pkeyopt group:P-256", "-md sha384"),
+    p384: await signedWith("ec -pkeyopt group:P-384", "-md sha256"),
+    ed25519: await signedWith("ed25519", ""),
+  });
+  for (const [name, reason] of Object.entries(reasons)) equal(reason, "", name);
 });

@@ -50,7 +50,7 @@ testFleet(
     await fleet.sh("web1", `serf keys -install=${NEW_KEY}; serf keys -use=${NEW_KEY}`);
     match(
       await fleet.sh("web1", `serf keys -remove=${OLD_KEY}`),
-      /Warning: web3: .* still has the removed key/,
+      /Warning: web3: .* still has an old key/,
     );
     await fleet.finds("web2", WOULD_FAIL);
     await fleet.configure("web3", { keyring_file: "", encrypt_key: NEW_KEY });

@@ -38,27 +38,23 @@ testOurs(
     }),
 );
 
-testOurs("e2e: a rollout warns if a second file after -file takes the place of the version", async (ours) => {
-  const cwd = await Deno.makeTempDir();
-  for (const name of ["a.pem", "b.pem", "cert"]) await Deno.writeTextFile(`${cwd}/${name}`, "x");
-  await Deno.mkdir(`${cwd}/v1`);
-  const warningsOf = async (line: string) => {
-    const { stderr } = await runCommand(ours, ["rollout", "-rpc-addr=127.0.168.6:1", ...line.split(" ")], {
-      cwd,
-    });
-    return stderr.match(/^Warning.*/gm)?.join("\n") ?? "";
-  };
-  match(
-    await warningsOf("cert -file a.pem b.pem"),
-    /^Warning: 'b\.pem' was read as the version, and is not sent.*$/,
-  );
-  const silent = [
-    ...["v1", "v2", "/dev/null", "a.pem"].map((version) => `cert -file a.pem ${version}`),
-    "cert -file ./a.pem a.pem",
-    "-file a.pem cert",
-    "-file a.pem cert b.pem",
-    "cert b.pem -file a.pem",
-  ];
-  for (const line of silent) equal(await warningsOf(line), "", line);
-  await Deno.remove(cwd, { recursive: true });
-});
+testOurs(
+  "e2e: serf leave refuses another member's name, and ignores other arguments",
+  (ours) =>
+    withAgents(async (start) => {
+      const one = await start({ binary: ours, name: "one", host: "127.0.168.6" });
+      const two = await start({
+        binary: ours,
+        name: "two",
+        host: "127.0.168.7",
+        args: ["-join=127.0.168.6"],
+      });
+      const leave = ({ rpc }, ...args: string[]) => runCommand(ours, ["leave", `-rpc-addr=${rpc}`, ...args]);
+      const refused = await leave(two, "one");
+      deepEqual([refused.code, refused.stderr], [1, ""]);
+      match(refused.stdout, /not 'one'\. .* -rpc-addr\. .* 'serf force-leave one'\n$/);
+      match((await leave(two, "127.0.168.6")).stderr, /^Warning: 'serf leave' ignores the argument/);
+      equal(await two.ended(), 0);
+      equal((await leave(one, "--", "two")).code, 0);
+    }),
+);

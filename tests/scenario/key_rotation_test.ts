@@ -92,13 +92,11 @@ Deno.test("serf: keys: errors are counted, and reported by node name", () => {
   const { error, messages, errorCount, responseCount, nodeCount } = ask(
     cluster,
     node,
-    (keys, done) => keys.use(BLUE, done),
+    (keys, done) => keys.remove(RED, done),
   );
   equal(error, "3/3 nodes reported failure");
   deepEqual([errorCount, responseCount, nodeCount], [3, 3, 3]);
-  equal(messages.get("n2"), "Requested key is not in the keyring");
-  const primary = ask(cluster, node, (keys, done) => keys.remove(RED, done));
-  equal(primary.messages.get("n1"), "Removing the primary key is not allowed");
+  equal(messages.get("n2"), "Removing the primary key is not allowed");
   const short = ask(cluster, node, (keys, done) => keys.install(key(1, 5), done));
   equal(short.messages.get("n1"), "key size must be 16, 24 or 32 bytes");
   equal(ask(cluster, node, (keys, done) => keys.remove(BLUE, done)).error, "", "it was not there");
@@ -140,4 +138,49 @@ Deno.test("serf: keys: without encryption all nodes report an error", () => {
   equal(listed.messages.get("n0"), "Keyring is empty (encryption not enabled)");
   const installed = ask(cluster, cluster.node(1), (keys, done) => keys.install(RED, done));
   equal(installed.messages.get("n2"), "No keyring to modify (encryption not enabled)");
+});
+
+function primaryKeysOf(cluster: SerfCluster): string[] {
+  return [...new Set(cluster.nodes.map(({ life }) => base64(life.memberlist.keyring!.primary)))];
+}
+
+Deno.test("serf: keys: use changes nothing if the asked member lacks the key", () => {
+  const { cluster } = encrypted(37, 3);
+  for (const { life } of cluster.nodes.slice(1)) life.memberlist.keyring!.install(BLUE);
+  const { error, messages } = ask(cluster, cluster.node(0), (keys, done) => keys.use(BLUE, done));
+  deepEqual([error, [...messages]], ["1/3 nodes reported failure", [[
+    "n0",
+    "Requested key is not in the keyring",
+  ]]]);
+  cluster.runFor(5_000);
+  deepEqual(primaryKeysOf(cluster), [base64(RED)]);
+});
+
+Deno.test("serf: keys: use installs the key on a member that lacks it, however many keys it has", () => {
+  const { cluster } = encrypted(38, 3);
+  for (const { life } of cluster.nodes) {
+    for (let i = 10; i < 40; i++) life.memberlist.keyring!.install(key(i));
+  }
+  for (const { life } of cluster.nodes.slice(0, 2)) life.memberlist.keyring!.install(BLUE);
+  equal(ask(cluster, cluster.node(0), (keys, done) => keys.use(BLUE, done)).error, "");
+  deepEqual(primaryKeysOf(cluster), [base64(BLUE)]);
+});
+
+Deno.test("serf: keys: use changes nothing while a live member is silent, but a failed member doesn't block it", () => {
+  const { cluster } = encrypted(39, 3);
+  const [asker, other, silent] = cluster.nodes;
+  for (const { life } of [asker, other]) {
+    life.memberlist.keyring!.install(BLUE);
+    cluster.world.network.faults.cut(`${life.memberlist.local.address}`, `${silent.address}`);
+    cluster.world.network.faults.cut(`${silent.address}`, `${life.memberlist.local.address}`);
+  }
+  const refused = ask(cluster, asker, (keys, done) => keys.use(BLUE, done));
+  deepEqual([refused.error, [...refused.messages.keys()], primaryKeysOf(cluster)], [
+    "2/3 nodes reported success; the primary key was not changed",
+    [silent.name],
+    [base64(RED)],
+  ]);
+  cluster.runFor(30_000);
+  equal(ask(cluster, asker, (keys, done) => keys.use(BLUE, done)).error, "");
+  deepEqual(other.life.memberlist.keyring!.primary, BLUE);
 });

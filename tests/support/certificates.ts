@@ -31,6 +31,10 @@ interface Options {
   readonly keyOf?: Certificate;
   /** The certificate was valid for the year 2020. */
   readonly isExpired?: boolean;
+  /** The value of OpenSSL's `-newkey`. */
+  readonly keyType?: string;
+  /** More flags for `openssl ca`. */
+  readonly signing?: string;
 }
 
 export class Certificates {
@@ -54,17 +58,17 @@ export class Certificates {
   async #issue(
     name: string,
     extensions: string,
-    { issuer, keyOf, isExpired }: Options,
+    { issuer, keyOf, isExpired, keyType = "ec -pkeyopt group:P-256", signing = "" }: Options,
   ): Promise<Certificate> {
     const path = `${this.directory}/${++this.#count}.pem`;
     const keyPath = keyOf?.keyPath ?? `${path}.key`;
-    const key = keyOf ? `-key ${keyPath}` : `-newkey ec -pkeyopt group:P-256 -nodes -keyout ${keyPath}`;
+    const key = keyOf ? `-key ${keyPath}` : `-newkey ${keyType} -nodes -keyout ${keyPath}`;
     const signer = issuer
       ? `-cert ${issuer.path} -keyfile ${issuer.keyPath}`
       : `-selfsign -keyfile ${keyPath}`;
     await Deno.writeTextFile(`${path}.ext`, extensions);
     const script = `openssl req -new ${key} -subj /CN=${name} -out ${path}.csr &&
-      openssl ca -batch -notext -config ca.cnf ${signer} -extfile ${path}.ext -in ${path}.csr -out ${path} \
+      openssl ca -batch -notext -config ca.cnf ${signer} ${signing} -extfile ${path}.ext -in ${path}.csr -out ${path} \
         -startdate 20200101000000Z -enddate ${isExpired ? 2021 : 2099}0101000000Z`;
     const { code, stderr } = await runCommand("/bin/sh", ["-c", script], { cwd: this.directory });
     equal(code, 0, stderr);

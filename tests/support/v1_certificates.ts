@@ -10,13 +10,26 @@ const V3_FIELDS = [0xa0, 0xa3];
 
 /** Removes the v3 fields, and signs the certificate again. @param issuer the authority that signed the original. */
 export function asVersion1(certificate: Certificate, issuer: Certificate): Certificate {
-  const [body, algorithm] = itemsOf(Buffer.from(certificate.pem.replace(/-----.*/g, ""), "base64"));
+  const [body, algorithm] = itemsOf(derOf(certificate));
   const signed = encode(SEQUENCE, ...itemsOf(body).filter(([tag]) => !V3_FIELDS.includes(tag)));
   const signature = encode(BIT_STRING, Buffer.of(0), sign("sha256", signed, issuer.key));
-  const lines = encode(SEQUENCE, signed, algorithm, signature).toString("base64").replace(/.{1,64}/g, "$&\n");
-  const pem = `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`;
+  const pem = pemOf(encode(SEQUENCE, signed, algorithm, signature));
   Deno.writeTextFileSync(certificate.path, pem);
   return { ...certificate, pem };
+}
+
+/** Damages the unsigned part, which a lenient parser overlooks. The file is left as it is. */
+export function withTrailingByte(certificate: Certificate): Certificate {
+  return { ...certificate, pem: pemOf(Buffer.concat([derOf(certificate), Buffer.of(0)])) };
+}
+
+export function derOf({ pem }: Certificate): Buffer {
+  return Buffer.from(pem.replace(/-----.*/g, ""), "base64");
+}
+
+function pemOf(der: Buffer): string {
+  const lines = der.toString("base64").replace(/.{1,64}/g, "$&\n");
+  return `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`;
 }
 
 /** Where the content of the first DER value starts and ends. */

@@ -13,7 +13,7 @@ export const ACCESS = {
     },
     "A directory where the agent writes new tokens each time it starts. There are two tokens: one for root " +
       "and the agent's own user, and one for a group that may deploy. All other users have read-only " +
-      "access. Commands look for the tokens in /run/serf or SERF_TOKEN_DIR. 'serf init -access=group' sets " +
+      "access. Commands look for the tokens in /run/serf or SERF_TOKEN_DIR. 'serf init' sets " +
       "this option. On Windows, the agent rejects the option.",
   ),
   rpcAuthFile: option(

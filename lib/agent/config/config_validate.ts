@@ -5,6 +5,7 @@
  */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE } from "../../access/clusters.ts";
 import type { AddressFamily } from "../../base/address.ts";
+import { findSecretAddress, withoutSecret } from "../../base/misplaced_secret.ts";
 import type { LogLevel } from "../../base/ports.ts";
 import { type ProfileName, PROFILES } from "../../memberlist/options.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -87,8 +88,8 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     cluster: requireClusterName(values.cluster),
     eventHandlers,
     reconnectTimeoutByTag: parseTagTimeouts(values.reconnectTimeoutByTag),
-    startJoin: values.startJoin.filter(isGiven),
-    retryJoin: values.retryJoin.filter(isGiven),
+    startJoin: joinAddresses("start_join", values.startJoin, notice),
+    retryJoin: joinAddresses("retry_join", values.retryJoin, notice),
     joinCommand,
     dnsDomain: requireDomain(values.dnsDomain),
     tags: withRole(values.tags, role, notice),
@@ -119,6 +120,15 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     notice(`${WARNING_PREFIX}'RejoinAfterLeave' enabled without snapshot file`);
   }
   return settings;
+}
+
+/** Leaves out empty addresses, and masks secrets, because addresses appear in the log and in reports. */
+function joinAddresses(key: string, addresses: readonly string[], notice: Notice): string[] {
+  return addresses.filter(isGiven).map((address) => {
+    const fault = findSecretAddress(key, address);
+    if (fault !== undefined) notice(`${WARNING_PREFIX}${fault}`);
+    return withoutSecret(address);
+  });
 }
 
 /** Validates and returns the cluster name. Returns "" for the default cluster. */

@@ -1,4 +1,6 @@
 /** Loads the configured secrets, and detects world-readable files that contain secrets. */
+import { attempt } from "../../base/attempt.ts";
+import { looksLikeSecret } from "../../base/misplaced_secret.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import type { Files, Platform } from "../../platform/platform.ts";
 import { AccessTokens } from "../../access/access_tokens.ts";
@@ -30,6 +32,7 @@ export function readSecrets(
   platform: Platform,
   warn: (path: string) => void,
 ): Secrets {
+  refuseMisplacedSecrets(values, platform.files);
   const credentials: string[] = [];
   const secret = (key: string, value: string, path: string) => {
     if (value !== "" && path !== "") throw new ConfigError(`Set '${key}' or '${key}_file', not both`);
@@ -46,6 +49,23 @@ export function readSecrets(
   const rpcAuth = secret("rpc_auth", values.rpcAuth, values.rpcAuthFile);
   if (isWorldReadable(values.keyringFile, platform.files)) warn(values.keyringFile);
   return { encryptKey, access: readTokens(rpcAuth, values), credentials };
+}
+
+/** The options that take a path, each with the option that takes the secret itself. */
+const PATH_OPTIONS = [
+  ["encryptKeyFile", "encrypt_key_file", "encrypt_key"],
+  ["keyringFile", "keyring_file", "encrypt_key"],
+  ["rpcAuthFile", "rpc_auth_file", "rpc_auth"],
+] as const;
+
+/** @throws {ConfigError} if an option has a secret in place of a path. The usual error would print it. */
+export function refuseMisplacedSecrets(values: SecretValues, files: Files): void {
+  for (const [field, key, right] of PATH_OPTIONS) {
+    if (!looksLikeSecret(values[field]) || attempt(() => files.stat(values[field])) !== undefined) continue;
+    throw new ConfigError(
+      `'${key}' is not the path of a file, and looks like a secret. Put the secret in '${right}', or in a file`,
+    );
+  }
 }
 
 /** The path of a systemd credential (`LoadCredential=` in the unit). Undefined if there is no such credential. */

@@ -19,6 +19,7 @@ import { ListPacer } from "../../support/list_pacer.ts";
 import type { DiskWatch } from "../../support/disk_watch.ts";
 import type { HostServices } from "../../checks/host_services.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
+import { roleOfEveryUser } from "../file_modes.ts";
 import type { AgentHistory } from "../history/agent_history.ts";
 import type { Losses } from "../losses.ts";
 import type { AgentParts } from "./agent_diagnosis.ts";
@@ -27,7 +28,6 @@ import { PacedTrial } from "./paced_trial.ts";
 import { type HostReport, Reporter } from "./reporter.ts";
 import { bridgeWith } from "../config/container_bridges.ts";
 import { attempt } from "../../base/attempt.ts";
-import { unixPath } from "../../base/host_port.ts";
 import type { Logger } from "../../base/ports.ts";
 import type { ClosedCopy } from "../../report/service_checks.ts";
 
@@ -245,7 +245,6 @@ export class Inquiries {
   }
 }
 
-function isKeyReadable({ serf, config: { access, rpcAddr, rpcSocketMode } }: AgentParts): boolean {
-  const canAllConnect = unixPath(rpcAddr) === undefined || (rpcSocketMode & 0o002) !== 0;
-  return serf.memberlist.keyring !== undefined && access.initial?.role === "admin" && canAllConnect;
+function isKeyReadable({ serf, config }: AgentParts): boolean {
+  return serf.memberlist.keyring !== undefined && roleOfEveryUser(config) === "admin";
 }

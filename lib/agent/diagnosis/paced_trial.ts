@@ -12,7 +12,7 @@ import { sleep, waitAtMost } from "../../support/timing.ts";
  */
 const PAUSE_MS = 1_000;
 /**
- * Extra time for a run to finish. The agent calls `runBriefly` before answering a key removal query, which delays the
+ * Extra time for a run to finish. The agent calls `runBriefly` before answering a key query, which delays the
  * answer by up to PAUSE_MS + BRIEF_MS. This total must stay below the query's timeout, which is only 1.6 s with the
  * `local` profile.
  */

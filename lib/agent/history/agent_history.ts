@@ -64,7 +64,9 @@ export class AgentHistory {
     logger: Logger,
   ): Promise<AgentHistory> {
     if (path === "") return new AgentHistory(clock, nodeName, new Journal(clock, logger));
-    const storage = await disk.open(path, { isExclusive: true }).catch((error) => error as Error);
+    const storage = await disk.open(path, { isExclusive: true, mode: 0o600 }).catch((error) =>
+      error as Error
+    );
     try {
       if (storage instanceof Error) throw storage;
       return new AgentHistory(clock, nodeName, new Journal(clock, logger, { storage, node: nodeName }));
@@ -87,6 +89,11 @@ export class AgentHistory {
     const past = journal.between(0, Infinity);
     this.#members = new MemberRecorder(journal, past);
     this.#problems = openProblems(past);
+  }
+
+  /** False if the history is kept in memory only. */
+  get isStored(): boolean {
+    return this.#journal.isStored;
   }
 
   /** Records that the agent started. Called once its sockets are bound. */

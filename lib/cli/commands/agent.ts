@@ -9,9 +9,10 @@ import { parseGoDuration } from "../../base/go_duration.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { flaggedCluster } from "../chosen_agent.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
-import type { FlagKind, FlagSpec, ParsedFlags, ValueCheck } from "../flags.ts";
+import type { FlagKind, FlagSpec, ParsedFlags } from "../flags.ts";
+import { refuseEmptyTokenDirectory, refuseSwallowedFlag } from "../refusals.ts";
 import { parseTags } from "../tag_flags.ts";
-import { checkNoInnerKey, checkTags, checkTokenDirectory } from "../value_checks.ts";
+import { checkTags } from "../value_checks.ts";
 
 /** The name of the list that collects the values of `-config-file` and `-config-dir`. */
 export const CONFIG_PATHS = "config-paths";
@@ -56,13 +57,6 @@ const FLAG_KINDS: Readonly<Record<OptionType, FlagKind>> = {
   map: "list",
 };
 
-/** The checks for the values of flags, by flag name. They only warn, so that the agent still starts. */
-const VALUE_CHECKS: Readonly<Record<string, ValueCheck>> = {
-  "tag": (name, values) => [...checkTags(name, values), ...checkNoInnerKey(name, values)],
-  "event-handler": checkNoInnerKey,
-  "token-dir": checkTokenDirectory,
-};
-
 /** Runs an agent until a signal or `serf leave` stops it. */
 export default defineCommand<Platform>(
   {
@@ -71,7 +65,8 @@ export default defineCommand<Platform>(
     ignoresArguments: true,
     payloads: Infinity,
     // A config file can contain a key. The agent has no -rpc-auth flag, but users may expect it from other commands.
-    protectingFlags: ["encrypt", "keyring-file", "config-file", "config-dir", "rpc-auth"],
+    protectingFlags: ["encrypt", "keyring-file", "config-file", "config-dir", "token-dir", "rpc-auth"],
+    refusals: [refuseSwallowedFlag, refuseEmptyTokenDirectory],
     about: [
       "Runs an agent, the process that makes this host a member of a cluster. An interrupt (Ctrl-C) makes " +
       "the agent leave the cluster and exit.",
@@ -101,7 +96,7 @@ function flagOf({ flag, hint = "", type, values, about, secret }: AgentOption): 
     ...(values !== undefined && { values }),
     ...(secret && { isSecret: true }),
     ...((type === "handlers" || type === "map") && { canHaveFlags: true }),
-    ...(flag in VALUE_CHECKS && { check: VALUE_CHECKS[flag]! }),
+    ...(flag === "tag" && { check: checkTags }),
   }];
 }
 

@@ -14,8 +14,9 @@ import { type CommandContext, CommandFailure, defineCommand, UsageFailure } from
 import { flag } from "../flags.ts";
 import { hideKeys } from "../hidden_key.ts";
 import { printable } from "../output.ts";
+import { refuseRepeatedFilter, refuseSeparateBoolean } from "../refusals.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
-import { checkTagFilters } from "../value_checks.ts";
+import { checkTags } from "../value_checks.ts";
 
 interface Action {
   /** @param args the arguments after the application name. */
@@ -127,7 +128,7 @@ const OWN_FLAGS = [
       " key=regexp",
       "With 'restart', select only members with a matching tag. May be repeated.",
     ),
-    check: checkTagFilters,
+    check: checkTags,
   },
   flag("unset", "list", "=KEY", "With 'env', remove this environment variable. May be repeated."),
   flag(
@@ -142,6 +143,7 @@ const OWN_FLAGS = [
 export default defineCommand<Platform>({
   name: "app",
   args: "subcommand [options] name [process ... | command]",
+  refusals: [refuseRepeatedFilter, refuseSeparateBoolean],
   about: [
     "Sets up and manages an application that has a Procfile. The examples below use an application named " +
     `'shop'. The subcommands are: ${PUBLIC_ACTIONS.join(", ")}.`,

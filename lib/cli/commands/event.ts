@@ -2,20 +2,20 @@
 import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
 import { nameAndPayload, PAYLOAD_FLAG } from "../name_and_payload.ts";
+import { refuseEventFilter, refuseSeparateBoolean } from "../refusals.ts";
 import { orFailIfUnsupported } from "../supported_agent.ts";
 import { printable } from "../output.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { requesterOf } from "../deploy/requester.ts";
 import { checkPayload } from "../deploy/mistakes.ts";
 
-/** Matches a payload that looks like a filter of `serf query`. Not `-tag=v1.2`, which may be meant for a handler. */
-const FILTER = /^--?(tag(?=(?:=| +)[^=\s]+=)|node(?=[= ]))/;
-
 /** Broadcasts a user event. The command does not wait until other members have received the event. */
 export default defineCommand({
   name: "event",
   args: "[options] name payload",
   payloads: 2,
+  // HashiCorp's Serf accepts `-coalesce false`, so it gets only a warning.
+  refusals: [refuseEventFilter, (flags) => flags.bool("retain") ? refuseSeparateBoolean(flags) : undefined],
   about: [
     "Sends a user event to all members. Each agent runs the handlers that match the event's name. For " +
     "example, an event named 'deploy' triggers the handler 'user:deploy=/opt/deploy.sh'. The payload is " +
@@ -47,13 +47,6 @@ export default defineCommand({
     throw new CommandFailure("Retained events are always coalesced. Remove -coalesce=false");
   }
   if (retains) checkPayload(flags, payload, true);
-  const filter = flags.hasDoubleDash ? undefined : FILTER.exec(flags.rest[1] ?? "")?.[1];
-  if (filter !== undefined) {
-    ui.err(
-      `Warning: '-${filter}' was read as the payload, and the event goes to every member. To select members, ` +
-        "use 'serf query' or 'serf rollout'\n",
-    );
-  }
   const user = requesterOf(context.platform);
   return await withClient(context, async (client) => {
     if (retains) await orFailIfUnsupported("Error sending event", client.retain(name, payload, user));

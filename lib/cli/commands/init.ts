@@ -2,10 +2,11 @@
 import type { ConfigLayer } from "../../agent/config/config_layer.ts";
 import type { Invitation } from "../../agent/invitation.ts";
 import { errorText } from "../../base/error_text.ts";
+import { HIDDEN } from "../../base/misplaced_secret.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
-import { hasKey, HIDDEN } from "../hidden_key.ts";
+import { hasKey } from "../hidden_key.ts";
 import { decodeSecret, hasSecret, hasWholeSecret } from "../init/secret.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
@@ -27,11 +28,11 @@ const SET_UP_FLAGS: readonly FlagSpec[] = [
   flag(
     "access",
     "text",
-    "=open",
-    "Who can use the agent. With 'open', every user on this host has full access. With 'group', every user " +
-      "has read access, but only root and the 'serf' group can deploy, and only root can get the " +
-      "encryption key. You can also switch to 'group' on a host that is already set up. With -join, the " +
-      "default comes from the join secret.",
+    "=group",
+    "Who can use the agent. With 'group', every user on this host has read access, but only root and the " +
+      "'serf' group can deploy, and only root can get the encryption key. With 'open', every user has full " +
+      "access. The default is 'group' for a new cluster, except on Windows. With -join, it comes from the " +
+      "join secret. You can also switch to 'group' on a host that is already set up.",
     ACCESS_VALUES,
   ),
   flag("node", "text", "=hostname", "The name of this node. The default is the hostname."),
@@ -56,10 +57,10 @@ export default defineCommand<Platform>({
   name: "init",
   args: "[options]",
   about: [
-    "Prepares this host for an encrypted cluster. The command writes /etc/serf/cluster.json and " +
-    "/var/lib/serf/keyring.json, which you can edit afterwards. It never overwrites a file, and it doesn't " +
-    "start the agent. If the host already has the cluster's key, the command changes nothing. The one " +
-    "exception is -access=group, which adds /etc/serf/access.json.",
+    "Prepares this host for an encrypted cluster. The command writes /etc/serf/cluster.json, " +
+    "/etc/serf/access.json and /var/lib/serf/keyring.json, which you can edit afterwards. It never " +
+    "overwrites a file, and it doesn't start the agent. If the host already has the cluster's key, the " +
+    "command changes nothing, unless -access=group or the join secret asks it to restrict access.",
     "On the first host, the command generates an encryption key and prints a join secret. On each of the " +
     "other hosts, run 'serf init -join=-' and paste that secret. The secret contains the cluster's key and " +
     "does not expire.",

@@ -1,12 +1,12 @@
 /** Implements `serf keys`, which manages the cluster's encryption keys. */
-import type { ClientPlatform, Ui } from "../../platform/platform.ts";
+import type { Ui } from "../../platform/platform.ts";
 import type { KeyRequestResult } from "../../rpc/key_result.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { CommandFailure, defineCommand, orFail, UsageFailure } from "../command.ts";
 import { flag, type FlagSpec } from "../flags.ts";
+import { readKeys, refuseStrayKeys } from "../key_input.ts";
 import { columnize, printable } from "../output.ts";
-import { connectToAgent, connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
-import { checkOneKey } from "../value_checks.ts";
+import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
 /** An operation on the keyrings of all members, and the messages that the command prints. */
 interface Operation {
@@ -57,52 +57,94 @@ export default defineCommand({
     "succeeds, and only then move on.",
     "Remove keys that are no longer needed. Each additional key makes decryption slower.",
     "If you pass a key on the command line, every user on the host can see it in the process list. To read " +
-    "the key from standard input instead, write '-' in its place: 'serf keys -install=- < FILE'.",
+    "keys from standard input instead, one per line, write '-' in its place: 'serf keys -install=- < FILE'.",
   ],
+  refusals: [refuseStrayKeys],
   flags: [
-    keyFlag("install", "Add a key to all keyrings. Agents don't encrypt with it until you pass it to -use."),
+    keyFlag(
+      "install",
+      "Add a key to all keyrings. Agents don't encrypt with it until you pass it to -use. May be repeated.",
+    ),
     keyFlag(
       "use",
-      "Make a key the primary key. If any running member is missing the key, nothing changes. This check " +
-        "can fail for a member that has about 18 keys or more, so keep at most 10.",
+      "Make a key the primary key. This agent must have the key. It is first installed again, and nothing " +
+        "changes unless every live member confirms that.",
     ),
-    keyFlag("remove", "Remove a key from all keyrings. The primary key cannot be removed."),
+    keyFlag("remove", "Remove a key from all keyrings. The primary key cannot be removed. May be repeated."),
     flag("list", "bool", "", "List all keys, each with the number of members that have it."),
     ...RPC_FLAGS,
   ],
 }, async (context) => {
   const { flags, platform } = context;
   const { ui } = platform;
-  const wanted = Object.keys(CHANGES).filter((name) => (flags.text(name) ?? "") !== "");
+  const wanted = Object.keys(CHANGES).filter((name) => flags.list(name)?.some((value) => value !== ""));
   const isListing = flags.bool("list") ?? false;
   if (wanted.length === 0 && !isListing) throw new UsageFailure("");
   if (wanted.length + (isListing ? 1 : 0) > 1) {
     throw new CommandFailure("Only one of -install, -use, -remove, or -list allowed");
   }
-  const key = isListing ? "" : await readKey(flags.text(wanted[0]!)!, platform);
-  const operation = isListing ? LIST : CHANGES[wanted[0]!]!;
-  return await withClient(context, async (client) => {
-    ui.out(`==> ${operation.begun}\n`);
-    // The leading newline leaves a blank line between the error message and the preceding output.
-    const answer = await orFail(`\n${operation.failed}`, operation.ask(client, key));
-    if (answer.error !== "") {
-      if (answer.messages.size > 0) ui.out(`${failures(answer)}\n`);
-      throw new CommandFailure(`\n${operation.failed}: ${answer.error}`);
-    }
-    ui.out(`==> ${operation.done}\n`);
-    if (isListing) {
-      ui.out(`\n${listing(answer)}\n`);
-      // A member adds a message to its list only if the list was truncated.
-      showWarnings(answer, ui, ". Remove old keys with 'serf keys -remove'");
-    } else {
-      showWarnings(answer, ui);
-      await warnOfAbsent(client, ui);
-    }
-  }, isListing ? connectToAgent : connectToStartingAgent);
+  if (isListing) return await withClient(context, (client) => listKeys(client, ui));
+  const name = wanted[0]!;
+  const keys = await readKeys(name, flags.list(name)!, platform);
+  return await withClient(
+    context,
+    (client) => changeKeys(CHANGES[name]!, keys, client, ui),
+    connectToStartingAgent,
+  );
 });
 
 function keyFlag(name: string, about: string): FlagSpec {
-  return { ...flag(name, "text", "=<key>", about), isSecret: true, check: checkOneKey };
+  return { ...flag(name, "list", "=<key>", about), isSecret: true };
+}
+
+async function listKeys(client: RpcClient, ui: Ui): Promise<void> {
+  const answer = await perform(LIST, "", client, ui);
+  ui.out(`\n${listing(answer)}\n`);
+  // A member adds a message to its list only if the list was truncated.
+  showWarnings(answer, ui, ". Remove old keys with 'serf keys -remove'");
+}
+
+/** Tries every key, even after a failure, because one key that cannot be removed must not keep the others valid. */
+async function changeKeys(
+  operation: Operation,
+  keys: readonly string[],
+  client: RpcClient,
+  ui: Ui,
+): Promise<void> {
+  const failed: number[] = [];
+  for (const [index, key] of keys.entries()) {
+    try {
+      showWarnings(await perform(operation, key, client, ui), ui);
+    } catch (error) {
+      // If the agent refused the request itself, it would refuse the others too.
+      if (keys.length === 1 || !(error instanceof CommandFailure) || error.cause !== undefined) throw error;
+      ui.out(`${error.message}\n`);
+      failed.push(index + 1);
+    }
+  }
+  if (failed.length < keys.length) await warnOfAbsent(client, ui);
+  if (failed.length === 0) return;
+  throw new CommandFailure(
+    `\n${failed.length} of ${keys.length} keys failed. Their positions: ${failed.join(", ")}`,
+  );
+}
+
+/** @throws {CommandFailure} */
+async function perform(
+  operation: Operation,
+  key: string,
+  client: RpcClient,
+  ui: Ui,
+): Promise<KeyRequestResult> {
+  ui.out(`==> ${operation.begun}\n`);
+  // The leading newline leaves a blank line between the error message and the preceding output.
+  const answer = await orFail(`\n${operation.failed}`, operation.ask(client, key));
+  if (answer.error !== "") {
+    if (answer.messages.size > 0) ui.out(`${failures(answer)}\n`);
+    throw new CommandFailure(`\n${operation.failed}: ${answer.error}`);
+  }
+  ui.out(`==> ${operation.done}\n`);
+  return answer;
 }
 
 /** The maximum number of members listed in a warning. */
@@ -131,15 +173,6 @@ async function warnOfAbsent(client: RpcClient, ui: Ui): Promise<void> {
     }${more}. ` +
       "Copy another member's keyring file to them before starting their agents\n",
   );
-}
-
-/** Returns the flag's value, or reads the key from standard input if the value is `-`. */
-async function readKey(given: string, platform: ClientPlatform): Promise<string> {
-  if (given !== "-") return given;
-  const key = (await orFail("Error reading the key from standard input", platform.readSecretLine("key")))
-    .trim();
-  if (key === "") throw new CommandFailure("There is no key on standard input");
-  return key;
 }
 
 function failures({ messages }: KeyRequestResult): string {

@@ -11,6 +11,7 @@ import { printable } from "../output.ts";
 import { type AskedQuery, JsonAnswers, TextAnswers } from "../query_answers.ts";
 import { AskedMembers } from "../query_progress.ts";
 import { QueryProgressLine } from "../query_progress_line.ts";
+import { refuseLateFilter } from "../refusals.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
 import { checkUnanchoredFilters } from "../value_checks.ts";
@@ -22,6 +23,7 @@ export default defineCommand({
   name: "query",
   args: "[options] name payload",
   payloads: 2,
+  refusals: [refuseLateFilter],
   about: [
     "Sends a query to all members, or only to those selected by -node and -tag, and prints their " +
     "responses. A member responds if it has a handler that matches the query's name. For example, the " +

@@ -2,11 +2,13 @@
 import { defineCommand } from "../command.ts";
 import { leadRollback } from "../deploy/lead_rollout.ts";
 import { optionFlags } from "../deploy/option_flags.ts";
+import { refuseRepeatedFilter, refuseSeparateBoolean } from "../refusals.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 
 export default defineCommand({
   name: "rollback",
   args: "[options] name [version]",
+  refusals: [refuseRepeatedFilter, refuseSeparateBoolean],
   about: [
     "Rolls back the last release that was deployed under the given event name. The rollback applies to " +
     "every host that began deploying the release. Each host returns to its last good version. To choose " +

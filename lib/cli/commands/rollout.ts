@@ -7,6 +7,7 @@ import { FILE_FLAG } from "../deploy/upload_files.ts";
 import { flag } from "../flags.ts";
 import { PAYLOAD_FLAG } from "../name_and_payload.ts";
 import { readFormat } from "../output.ts";
+import { refuseRepeatedFilter, refuseSecondFile, refuseSeparateBoolean } from "../refusals.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
 /** The flags that apply only when starting a rollout. */
@@ -15,6 +16,7 @@ const START_FLAGS = [...optionFlags("forward"), PAYLOAD_FLAG, FILE_FLAG];
 export default defineCommand({
   name: "rollout",
   args: "[options] name payload",
+  refusals: [refuseRepeatedFilter, refuseSecondFile, refuseSeparateBoolean],
   about: [
     "Deploys a version host by host, and stops if a handler or a health check fails. The targets are the " +
     "members that have a handler for the 'user:NAME' event. Each target passes the payload, usually a " +

@@ -1,5 +1,4 @@
 /** Uploads the files specified with `-file` to the agent that will coordinate the rollout. */
-import { attempt } from "../../base/attempt.ts";
 import { faultOfFiles, PIECE_BYTES, sizeText } from "../../transfer/file_set.ts";
 import type { FileInput } from "../../platform/platform.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
@@ -45,22 +44,7 @@ export async function openFiles({ flags, platform }: CommandContext): Promise<Na
       printable`Warning: the handler gets ${file.path} as a file named '${file.name}'. To choose a name, use -file=NAME=<(COMMAND) or -file=NAME=-\n`,
     );
   }
-  warnOfSecondFile({ flags, platform }, files);
   return files;
-}
-
-/** The shell expands `-file *.pem` to two paths, and the second one then takes the place of the version. */
-function warnOfSecondFile({ flags, platform }: CommandContext, files: readonly NamedInput[]): void {
-  const [event, version] = flags.rest;
-  if (
-    version === undefined || version === event ||
-    !flags.given.some(({ name, next }) => name === "file" && next === version)
-  ) return;
-  if (files.some(({ name, path }) => version === name || version === path)) return;
-  if (attempt(() => platform.files.stat(version))?.isFile !== true) return;
-  platform.ui.err(
-    printable`Warning: '${version}' was read as the version, and is not sent. -file takes one path, so repeat it for each file\n`,
-  );
 }
 
 /** Adds a hint if the path uses `~` or wildcards, which the shell doesn't expand after `-file=`. */

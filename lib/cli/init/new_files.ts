@@ -88,6 +88,7 @@ export class NewFiles {
       create: refuseWrite,
       checkWritable: (path) => files.checkWritable(path),
       ownDirectory: refuseWrite,
+      makePrivate: refuseWrite,
       remove: refuseWrite,
     };
   }

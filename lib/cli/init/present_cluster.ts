@@ -5,8 +5,10 @@
 import { DEFAULT_CLUSTER, DEFAULT_RPC_ADDRESS } from "../../access/clusters.ts";
 import { readSecretFile } from "../../access/secret_file.ts";
 import type { ConfigValues } from "../../agent/config/config_layer.ts";
+import { refuseMisplacedSecrets } from "../../agent/config/secrets.ts";
 import { readKeyringFile } from "../../agent/keyring_file.ts";
 import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
+import { keysAtStart } from "../../agent/rotated_keys.ts";
 import type { Address } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { encodeText } from "../../base/byte_text.ts";
@@ -29,17 +31,17 @@ export interface PresentKeys {
   readonly fingerprints: readonly string[];
 }
 
-/** Returns the configured keys, or undefined if there are none. @throws {Error} if they cannot be read. */
-export function keysInFiles(
-  { keyringFile, encryptKeyFile, encryptKey }: ConfigValues,
-  files: Files,
-): PresentKeys | undefined {
+/** Returns the keys that an agent would start with, or undefined if there are none. @throws {Error} if unreadable. */
+export async function keysInFiles(values: ConfigValues, files: Files): Promise<PresentKeys | undefined> {
+  const { keyringFile, encryptKeyFile, encryptKey, snapshotPath } = values;
+  refuseMisplacedSecrets(values, files);
   if (keyringFile !== "") {
     return { source: keyringFile, fingerprints: readKeyringFile(keyringFile, files).map(keyFingerprint) };
   }
   const key = encryptKeyFile === "" ? encryptKey : readSecretFile(encryptKeyFile, files);
   if (key === "") return undefined;
-  return { source: encryptKeyFile || "'encrypt_key'", fingerprints: [keyFingerprint(decodeGoBase64(key))] };
+  const keys = await keysAtStart(decodeGoBase64(key), snapshotPath, files);
+  return { source: encryptKeyFile || "'encrypt_key'", fingerprints: keys.map(keyFingerprint) };
 }
 
 export interface RunningAgent {

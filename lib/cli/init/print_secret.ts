@@ -7,6 +7,7 @@ import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { readSettings, resolveConfig } from "../../agent/config/config_validate.ts";
 import { type Invitation, invitationTo, withAddresses } from "../../agent/invitation.ts";
 import { readKeyringFile } from "../../agent/keyring_file.ts";
+import { keysAtStart } from "../../agent/rotated_keys.ts";
 import { attempt } from "../../base/attempt.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { chosenCluster } from "../chosen_agent.ts";
@@ -72,13 +73,18 @@ async function invitationInFiles(directory: string, platform: Platform): Promise
     platform,
     ignore,
   );
-  const key = primaryKey(config, directory, platform);
+  const key = await primaryKey(config, directory, platform);
   const { address } = await findOwnAddress(config, platform);
   return invitationTo(key, [address, ...rememberedMembers(config, platform.files)], config);
 }
 
-function primaryKey(config: AgentConfig, directory: string, { files }: Platform): Uint8Array {
-  const key = config.keyringFile === "" ? config.encryptKey : readKeyringFile(config.keyringFile, files)[0];
+async function primaryKey(config: AgentConfig, directory: string, { files }: Platform): Promise<Uint8Array> {
+  const { keyringFile, encryptKey, snapshotPath } = config;
+  const [key] = keyringFile !== ""
+    ? readKeyringFile(keyringFile, files)
+    : encryptKey === undefined
+    ? []
+    : await keysAtStart(encryptKey, snapshotPath, files);
   if (key === undefined) {
     throw new Error(
       `no encryption key found in ${directory}. Start the agent, or run 'serf init' to create a cluster`,

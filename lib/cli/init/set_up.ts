@@ -127,7 +127,7 @@ class SetUp {
     }
     const layer = facts === undefined ? {} : readConfigPaths([directory], this.#files, () => {});
     const present = mergeLayers(DEFAULTS, layer);
-    const inFiles = this.#keysInFiles(present);
+    const inFiles = await this.#keysInFiles(present);
     const agent = inFiles === undefined ? await this.#askAgent(layer) : undefined;
     const keys = inFiles ?? agent?.keys;
     if (keys === undefined) {
@@ -139,7 +139,7 @@ class SetUp {
     this.#report.end({ changed, restart: changed || !await this.#agentUses(keys, layer) });
   }
 
-  #keysInFiles(present: ConfigValues): PresentKeys | undefined {
+  #keysInFiles(present: ConfigValues): Promise<PresentKeys | undefined> {
     const { config, keyring } = this.#places;
     // Purging the package removes the keyring but leaves the config file.
     if (present.keyringFile === keyring && this.#files.stat(keyring) === undefined) {
@@ -181,19 +181,22 @@ class SetUp {
     );
   }
 
-  /** Returns the `-access=group` file if the flag or join secret requests it and access is not yet restricted. */
-  #accessFiles(present: ConfigValues): NewFile[] {
+  /**
+   * Returns the file that restricts access, if it is wanted and access is not restricted yet.
+   * @param byDefault whether it is wanted if there is no `-access` flag.
+   */
+  #accessFiles(present: ConfigValues, byDefault: boolean): NewFile[] {
     const { access, directory, tokens } = this.#places;
     const chosen = this.#context.flags.text("access");
     if (present.tokenDir !== "") {
       if (chosen === "open") this.#report.warn(`'token_dir' was not removed. Edit it in ${directory}`);
       return [];
     }
-    const isWanted = chosen === undefined ? this.#invitation?.isRestricted : chosen === "group";
-    if (!isWanted) return [];
+    if (chosen === undefined ? !byDefault : chosen === "open") return [];
     if (tokens === undefined) {
+      const subject = chosen === undefined ? "This cluster restricts access, which" : "-access=group";
       throw new CommandFailure(
-        "-access=group relies on file modes, which have no effect on Windows. Use -access=open, and set 'rpc_auth'",
+        `${subject} relies on file modes. They have no effect on Windows. Use -access=open, and set 'rpc_auth'`,
       );
     }
     this.#requireNoFile(access, "has no 'token_dir'");
@@ -208,18 +211,14 @@ class SetUp {
 
   /** Handles a host that already has a key. Only access to its agent can change. @returns true if it changed. */
   async #keep({ source, areInUse, fingerprints }: PresentKeys, present: ConfigValues): Promise<boolean> {
-    const { config, keyring, snapshot, printCommand } = this.#places;
+    const { printCommand } = this.#places;
     const invitation = this.#invitation;
     const wanted = invitation && attempt(() => keyFingerprint(decodeGoBase64(invitation.key)));
     if (invitation !== undefined && !fingerprints.includes(wanted ?? "")) {
-      const exit = source === keyring
-        ? `remove that file and ${config}`
-        : "remove that key and the join options";
       throw new CommandFailure(
-        `This host already has a different key in ${source}. The secret may be outdated: ` +
-          `run '${printCommand}' on a member to get the current one. ` +
-          `If you really want to move this host to another cluster, stop the agent, ${exit}, ` +
-          `remove ${present.snapshotPath || snapshot}*, then rerun this command`,
+        `This host already has a different key in ${source}. If it missed a key rotation, copy the keyring ` +
+          "file, or the value of 'encrypt_key', from another member, and restart the agent. Otherwise, get a " +
+          `current secret with '${printCommand}' on a member, or see 'Move a host to another cluster' in remove-host.md`,
       );
     }
     const differing = firstDifferingFlag(this.#context.flags, this.#flagged, present);
@@ -228,7 +227,7 @@ class SetUp {
         `'${differing}' was not changed, because this host is already set up. To change it, edit the configuration in ${this.#places.directory}`,
       );
     }
-    const added = this.#accessFiles(present);
+    const added = this.#accessFiles(present, invitation?.isRestricted ?? false);
     if (added.length > 0) {
       await this.#files.create(added);
       this.#report.access();
@@ -260,7 +259,11 @@ class SetUp {
     this.#requireNoFile(places.keyring, "the configuration does not use it");
     const key = invitation?.key ?? newKey(platform.random);
     const chosen = this.#chooseOptions(present, layer);
-    const added = this.#accessFiles(present);
+    const canRestrict = places.tokens !== undefined;
+    const added = this.#accessFiles(
+      present,
+      invitation === undefined ? canRestrict : !!invitation.isRestricted,
+    );
     const isRestricted = added.length > 0 || present.tokenDir !== "";
     const retryJoin = this.#addressesToJoin(portOf(chosen.bind ?? present.bind));
     const prepare = (more: ConfigLayer) => this.#prepare(key, { ...chosen, retryJoin, ...more }, present);

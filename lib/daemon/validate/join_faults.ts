@@ -1,5 +1,6 @@
 /** Detects join addresses that cannot be valid, such as `10.0.5`. */
 import { errorText } from "../../base/error_text.ts";
+import { withoutSecret } from "../../base/misplaced_secret.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { resolveJoinAddress } from "../../agent/resolver.ts";
 import { adviceOn } from "./advice.ts";
@@ -9,8 +10,7 @@ import type { FileFinding, Setting } from "./file_faults.ts";
 const NAME = /(?:^|\.)[^\s,.]*[^\s,.0-9][^\s,.]*\.?$/;
 /** Matches several addresses in one string. */
 const SEVERAL = /\S[\s,]+\S/;
-/** Matches Consul's cloud auto-join syntax, such as `provider=aws tag_key=serf`. */
-const AUTO_JOIN = /(?:^|\s)provider=[\w"-]+(?:\s|$)/;
+const NOT_AN_ADDRESS = "is not an address";
 
 /** Does not query DNS, because a name that is missing now may exist when the agent starts. */
 export async function findJoinFaults(
@@ -28,14 +28,14 @@ export async function findJoinFaults(
     const text = texts[index];
     if (text === undefined) return [];
     const finding = { file, line, key, text, advice: adviceOn({ field, value }) };
-    return canStart || field === "retryJoin" ? { ...finding, isWarning: true } : finding;
+    if (!canStart && field === "startJoin") return finding;
+    // The agent's own validation has already warned about such a value, without quoting it.
+    return text === NOT_AN_ADDRESS ? [] : { ...finding, isWarning: true };
   });
 }
 
 async function faultOf(address: string, platform: Platform): Promise<string | undefined> {
-  if (AUTO_JOIN.test(address)) {
-    return "Consul's cloud auto-join is not supported. Set 'join_command' to a command that prints the addresses";
-  }
+  if (withoutSecret(address) !== address) return NOT_AN_ADDRESS;
   // Skip the optional `NODE/` prefix, because a node name can contain spaces.
   if (SEVERAL.test(address.slice(address.indexOf("/") + 1))) {
     return 'contains more than one address. Use a list: ["10.0.0.1", "10.0.0.2"]';

@@ -8,6 +8,7 @@ import { OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 import { readSettings } from "../../agent/config/config_validate.ts";
 import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
 import { readKeyringFile } from "../../agent/keyring_file.ts";
+import { keysAtStart } from "../../agent/rotated_keys.ts";
 import { errorText } from "../../base/error_text.ts";
 import { causeOf, FileError, NOT_REGULAR_TEXT } from "../../base/errors.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
@@ -47,9 +48,14 @@ export async function tryNextStart(
   try {
     const next = readSettings(commandLine, platform, () => {});
     await checkReload(atStart, next, platform);
-    const keys = orExplain("", () => keysOf(next, files)).map(keyFingerprint);
+    const configured = orExplain("", () => keysOf(next, files));
+    const restored = next.encryptKey === ""
+      ? configured
+      : await keysAtStart(configured[0]!, next.snapshotPath, files);
+    const keys = configured.map(keyFingerprint);
+    const restoredKeys = restored.map(keyFingerprint);
     const fault = await findFileFault(next, files) ??
-      await findReturnFault({ serf: agent.serf, atStart, next, keys }, platform);
+      await findReturnFault({ serf: agent.serf, atStart, next, keys, restoredKeys }, platform);
     const missingServers = missingServersOf(atStart, applied, next);
     return {
       ...fault && { fault },

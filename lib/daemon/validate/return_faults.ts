@@ -20,12 +20,21 @@ const JOINS_MAX = 8;
 /** A member that is away for longer is not merely rebooting. */
 const REBOOT_MS = 600_000;
 
+const ONLY_BRIDGED: StartFault = {
+  kind: "key",
+  text:
+    "its configuration has an old key, and the copy of the current key is lost with the snapshot, or in a downgrade",
+  isBridged: true,
+};
+
 interface Restart {
   readonly serf: Serf;
   readonly atStart: AgentSettings;
   readonly next: AgentSettings;
-  /** The fingerprints of the keys after the restart, the primary key first. */
+  /** The fingerprints of the configured keys, the primary key first. */
   readonly keys: readonly string[];
+  /** The fingerprints after the restart. They differ from {@linkcode keys} if `SNAPSHOT.keys` applies. */
+  readonly restoredKeys: readonly string[];
 }
 
 /** How an agent encrypts. */
@@ -39,7 +48,7 @@ export async function findReturnFault(restart: Restart, platform: Platform): Pro
   const { serf, atStart, next } = restart;
   // If the agent is alone, a changed key or label is probably the fix.
   if (serf.memberlist.aliveCount > 1) {
-    if (!hasFittingKey(restart)) {
+    if (!hasFittingKey(restart, restart.restoredKeys)) {
       return { kind: "key", text: "its configured key or encryption options do not match the cluster's" };
     }
     if (next.label !== atStart.label) {
@@ -48,11 +57,15 @@ export async function findReturnFault(restart: Restart, platform: Platform): Pro
   }
   const text = findExclusion(restart) ?? await findAddressFault(restart, platform) ??
     await findJoinFault(restart, platform);
-  return text === undefined ? undefined : { kind: "address", text };
+  if (text !== undefined) return { kind: "address", text };
+  return serf.memberlist.aliveCount > 1 && !hasFittingKey(restart, restart.keys) ? ONLY_BRIDGED : undefined;
 }
 
 /** Assumes that the other members have the same encryption settings as the running agent. */
-function hasFittingKey({ serf: { memberlist: { keyring } }, next, keys }: Restart): boolean {
+function hasFittingKey(
+  { serf: { memberlist: { keyring } }, next }: Restart,
+  keys: readonly string[],
+): boolean {
   const { verifyIncoming = true, verifyOutgoing = true } = keyring ?? {};
   const now = { keys: keyring?.list().map(keyFingerprint) ?? [], verifyIncoming, verifyOutgoing };
   const then = {

@@ -178,7 +178,7 @@ export class RunSteps {
       return run.interruption ??
         failureOf("timed out testing whether its agent can restart. Check its disk and DNS resolver");
     }
-    return fault === "" ? undefined : failureOf(`its agent would fail to restart: ${fault}`);
+    return fault === "" ? undefined : failureOf(`its agent failed the restart test: ${fault}`);
   }
 
   /** Fetches the files and runs the `prepare` commands. If either step fails, the host keeps its current version. */

@@ -23,10 +23,11 @@ export function nextStarts(facts: ReportIndex): Finding[] {
     const fault = nextStart?.fault;
     // The `reload-failed` finding already covers this.
     if (fault === undefined || fault.kind === "configuration" && reloadFailedAtMs !== undefined) return [];
+    const verb = fault.isBridged ? "might" : "would";
     return [{
       code: "start-would-fail",
       severity: "warning",
-      text: `The agent on ${facts.describe(name)} would not come back after a restart: ${fault.text}.`,
+      text: `The agent on ${facts.describe(name)} ${verb} not come back after a restart: ${fault.text}.`,
       evidence: [],
       advice: ADVICE.get(fault.kind) ?? VALIDATE,
       members: [name],

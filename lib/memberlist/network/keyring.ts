@@ -20,6 +20,8 @@ export const KEY_SIZE_TEXT = "key size must be 16, 24 or 32 bytes";
 export const NOT_STRICT_TEXT =
   "Keys can be changed and listed only if encrypt_verify_incoming and encrypt_verify_outgoing are true";
 
+export const NOT_INSTALLED_TEXT = "Requested key is not in the keyring";
+
 export function isKeyLength(bytes: number): boolean {
   return bytes === 16 || bytes === 24 || bytes === 32;
 }
@@ -85,7 +87,7 @@ export class Keyring {
 
   /** Makes an installed key the primary key. @throws {KeyringError} when the key is not installed. */
   use(key: Uint8Array): void {
-    if (!this.has(key)) throw new KeyringError("Requested key is not in the keyring");
+    if (!this.has(key)) throw new KeyringError(NOT_INSTALLED_TEXT);
     this.#keys = [key.slice(), ...this.#keys.filter((known) => !bytesEqual(known, key))];
   }
 

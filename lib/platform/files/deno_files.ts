@@ -110,6 +110,17 @@ export class DenoFiles implements Files {
     }
   }
 
+  async makePrivate(path: string): Promise<void> {
+    try {
+      const target = await followLinks(Deno, fromStartDirectory(path));
+      const { isFile, mode, gid } = await Deno.lstat(target);
+      if (!isFile) throw new Error(NOT_REGULAR_TEXT);
+      await Deno.chmod(target, mode! & (gid === Deno.gid() ? 0o700 : 0o770));
+    } catch (error) {
+      throw pathError("chmod", path, error);
+    }
+  }
+
   remove(path: string): Promise<void> {
     return removeQuietly(Deno, fromStartDirectory(path));
   }

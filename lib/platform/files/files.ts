@@ -95,6 +95,12 @@ export interface Files {
    * @throws {Error} like {@linkcode readText}, including when another user can write to it.
    */
   ownDirectory(path: string, mode: number): Promise<void>;
+  /**
+   * Removes the permissions of other users from a regular file. Its group loses them too, unless somebody gave the file
+   * another group than this process has.
+   * @throws {Error} like {@linkcode readText}.
+   */
+  makePrivate(path: string): Promise<void>;
   /** Removes a file if it exists and this user has permission. */
   remove(path: string): Promise<void>;
 }

@@ -8,11 +8,10 @@ import { readHidden } from "./hidden_input.ts";
 const PAYLOAD_BYTES_MAX = 64 * 1024;
 const LINE_BYTES_MAX = 4096;
 const SEARCH_MIB_MAX = 1;
-const LINE_END = 0x0a;
 
 /** See `Platform.readSecretLine` in platform.ts. */
-export function readSecretLine(what: string, isWhole?: (text: string) => boolean): Promise<string> {
-  if (!Deno.stdin.isTerminal()) return isWhole === undefined ? readInputLine() : readInputUntil(isWhole);
+export function readSecretLine(what: string, isWhole: (text: string) => boolean): Promise<string> {
+  if (!Deno.stdin.isTerminal()) return readInputUntil(isWhole);
   const prompt = `Paste the ${what} and press Enter (input is hidden): `;
   return readHidden(
     prompt,
@@ -20,26 +19,6 @@ export function readSecretLine(what: string, isWhole?: (text: string) => boolean
     Deno.stdin,
     (text) => Deno.stderr.writeSync(new TextEncoder().encode(text)),
   );
-}
-
-/**
- * Reads the first line of standard input, without its line end.
- * @param input standard input, or an object that replaces it in tests.
- * @throws {Error} when the line is too long.
- */
-export async function readInputLine(input: Pick<typeof Deno.stdin, "read"> = Deno.stdin): Promise<string> {
-  const line = new Uint8Array(LINE_BYTES_MAX);
-  let length = 0;
-  while (length < line.length) {
-    const count = await input.read(line.subarray(length));
-    const end = line.subarray(0, length + (count ?? 0)).indexOf(LINE_END);
-    if (end >= 0 || count === null) {
-      // In big-endian UTF-16, a zero byte precedes the line end. Alone, it is decoded as U+FFFD.
-      return decodeFileText(line.subarray(0, end < 0 ? length : end)).replace(/\ufffd$/, "");
-    }
-    length += count;
-  }
-  throw new Error(`the line is longer than ${LINE_BYTES_MAX} bytes`);
 }
 
 /**

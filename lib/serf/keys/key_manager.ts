@@ -1,9 +1,8 @@
 /** Manages encryption keys across the cluster. See protocol.md D.7. */
-import { encodeBase64 } from "../../base/base64.ts";
 import { StateError, WireError } from "../../base/errors.ts";
 import { goBytes } from "../../base/go_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
-import { NOT_STRICT_TEXT } from "../../memberlist/network/keyring.ts";
+import { NOT_INSTALLED_TEXT, NOT_STRICT_TEXT } from "../../memberlist/network/keyring.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
 import { decodeKeyResponse, encodeKeyRequest } from "./key_messages.ts";
@@ -36,11 +35,7 @@ export interface KeyResult {
 
 /** The message for a member that did not respond. It suggests a retry, which is safe for all key requests. */
 const MISSING_TEXT = "no answer; run the command again";
-const LACKING_TEXT =
-  "lacks the key, and would be cut off, so nothing was changed; run 'serf keys -install' again";
-
-/** Receives the complete list of a node's keys, in base64. */
-type ListListener = (from: string, keys: readonly string[]) => void;
+const NOT_CHANGED_TEXT = "the primary key was not changed";
 
 /** Maximum number of distinct keys to count, since a malicious member could report any number of fake keys. */
 const DISTINCT_KEYS_MAX = 4096;
@@ -72,38 +67,44 @@ export class KeyManager {
 
   /**
    * Makes an installed key the primary key on all nodes. A node without the key could not decrypt messages after the
-   * switch. This method therefore lists every node's keys first, and aborts if any list lacks the key.
+   * switch. This method therefore installs the key again, and switches only if every live member confirms that. Listing
+   * the keys would not do: a long list is truncated, and crashes HashiCorp's 0.9.4.
    */
   use(key: Uint8Array, done: (result: KeyResult) => void): void {
-    const { keyring, memberlist } = this.#engine;
+    const { keyring, localName, logger } = this.#engine;
     const change = () => this.#request("_serf_use-key", key, done);
-    if (keyring?.has(key) !== true || memberlist.aliveCount === 1) return change();
-    const text = encodeBase64(key);
-    const lacking = new Map<string, string>();
-    const onList = (from: string, keys: readonly string[]) => {
-      if (!keys.includes(text)) lacking.set(from, LACKING_TEXT);
-    };
-    this.#request("_serf_list-keys", new Uint8Array(0), (listed) => {
-      const fail = (error: string) =>
-        done({ ...listed, keys: new Map(), messages: lacking, errorCount: lacking.size, error });
-      if (lacking.size > 0) return fail(`${lacking.size}/${listed.nodeCount} nodes reported failure`);
+    // Without strict encryption, the request fails in the usual way.
+    if (keyring?.isStrict !== true) return change();
+    const asked = new Set(this.#liveNames());
+    if (!keyring.has(key)) {
+      // Installing a key that no member has seen would make a typo the cluster's key.
+      const tally = new Tally(asked.size, logger);
+      tally.refuse(localName, NOT_INSTALLED_TEXT);
+      return done(tally.result());
+    }
+    this.install(key, (installed) => {
+      const abort = (error: string) => done({ ...installed, error: `${error}; ${NOT_CHANGED_TEXT}` });
+      if (installed.error !== "") return abort(installed.error);
+      const newcomers = this.#liveNames().filter((name) => !asked.has(name));
+      for (const name of newcomers) installed.messages.set(name, MISSING_TEXT);
+      if (newcomers.length > 0) return abort("members joined in the meantime");
       try {
         change();
       } catch (error) {
         // change() can throw, for example if this node has left in the meantime. use() has already returned, so report
         // the error through `done`.
-        fail(errorText(error));
+        abort(errorText(error));
       }
-    }, onList);
+    });
   }
 
   /**
-   * Sets a hook that can add a warning to this node's response after a key is removed.
-   * @param ask receives the removed key, which is valid only during the call. The response is delayed until the hook
-   *   supplies a warning or an empty string.
+   * Sets a hook that can add a warning to this node's response after a key is made primary or removed.
+   * @param ask receives that key, which is valid only during the call. The keys are saved, and the response is sent,
+   *   once the hook supplies a warning or an empty string.
    */
-  set warningOnRemoval(ask: NonNullable<SerfEngine["warningOnRemoval"]>) {
-    this.#engine.warningOnRemoval = ask;
+  set warningOnChange(ask: NonNullable<SerfEngine["warningOnChange"]>) {
+    this.#engine.warningOnChange = ask;
   }
 
   /** Removes a key from all keyrings. The primary key cannot be removed. */
@@ -116,18 +117,22 @@ export class KeyManager {
     this.#request("_serf_list-keys", new Uint8Array(0), done);
   }
 
-  #request(name: string, key: Uint8Array, done: (result: KeyResult) => void, onList?: ListListener): void {
-    const { clock, keyring, logger, memberlist, options, table } = this.#engine;
+  #liveNames(): string[] {
+    return this.#engine.table.all.filter(isLive).map(({ name }) => name);
+  }
+
+  #request(name: string, key: Uint8Array, done: (result: KeyResult) => void): void {
+    const { clock, keyring, logger, memberlist, options } = this.#engine;
     if (keyring?.isStrict === false) throw new StateError(NOT_STRICT_TEXT);
     encodeKeyRequest(this.#writer.reset(), key);
-    const members = table.all.filter(isLive).map((member) => member.name);
+    const members = this.#liveNames();
     const tally = new Tally(members.length, logger);
     const query = new RepeatedQuery(clock, this.#sender, {
       name,
       payload: this.#writer.copy(),
       members,
       timeoutMs: defaultQueryTimeoutMs(options.memberlist.gossipIntervalMs, memberlist.aliveCount),
-      onResponse: (from, payload) => tally.add(from, payload, onList),
+      onResponse: (from, payload) => tally.add(from, payload),
       onDone: (missing) => {
         for (const member of missing) tally.miss(member);
         done(tally.result());
@@ -157,7 +162,7 @@ class Tally {
     this.#logger = logger;
   }
 
-  add(from: string, payload: Uint8Array, onList?: ListListener): void {
+  add(from: string, payload: Uint8Array): void {
     this.#responseCount++;
     if (payload[0] !== SerfMessageType.keyResponse) {
       return this.#fail(from, `Invalid key query response type: ${goBytes(payload)}`);
@@ -168,12 +173,18 @@ class Tally {
       else if (message !== "") {
         this.#messages.set(from, message);
         this.#logger.log(LogLevel.warn, `serf: ${message}`);
-      } else onList?.(from, keys ?? []);
+      }
       for (const key of keys ?? []) this.#count(key);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#fail(from, `Failed to decode key query response: ${goBytes(payload)}`);
     }
+  }
+
+  /** Counts a failure that is known without asking the member. */
+  refuse(name: string, message: string): void {
+    this.#responseCount++;
+    this.#fail(name, message);
   }
 
   /** Reports a member that did not respond. As in HashiCorp's agents, this does not count as an error. */

@@ -57,11 +57,11 @@ export class KeyQueries {
     if (this.#engine.keyring?.isStrict === false) respond(this.#refuse(this.#report(NOT_STRICT_TEXT)));
     else if (change === undefined) respond(this.#list(query));
     else {
-      const { warningOnRemoval } = this.#engine;
+      const { warningOnChange } = this.#engine;
       const result = this.#change(verb, change, query.payload ?? NO_BYTES);
       if ("fault" in result) respond(this.#refuse(result.fault));
-      else if (verb !== "remove-key" || warningOnRemoval === undefined) this.#save("", respond);
-      else warningOnRemoval(result.key, (warning) => this.#save(warning, respond));
+      else if (verb === "install-key" || warningOnChange === undefined) this.#save("", respond);
+      else warningOnChange(result.key, (warning) => this.#save(warning, respond));
     }
     return true;
   }

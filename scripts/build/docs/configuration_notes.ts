@@ -53,7 +53,7 @@ export const OPTION_TEXTS: Readonly<Record<string, string>> = {
     "A directory where the agent writes new tokens each time it starts. There are two tokens: one for root " +
     "and the agent's own user, and one for a group that is allowed to deploy. All other users have " +
     "read-only access. Commands look for the tokens in `/run/serf`, or in the directory specified by " +
-    "`SERF_TOKEN_DIR`. `serf init -access=group` sets this option. On Windows, the agent rejects the " +
+    "`SERF_TOKEN_DIR`. `serf init` sets this option. On Windows, the agent rejects the " +
     "option.",
   encryptKey:
     "The key that encrypts traffic between agents: 16, 24 or 32 bytes, encoded in base64. All members " +

@@ -73,7 +73,7 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
     ]),
     example("List the live members as JSON", ["serf members -status=alive -format=json"]),
     example("Encrypt the traffic between members", [
-      "serf init -access=group # on the first host; prints a join secret",
+      "serf init # on the first host; prints a join secret",
       "serf init -join=-       # on every other host; paste the secret",
       "systemctl restart serf",
     ]),

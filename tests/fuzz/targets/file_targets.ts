@@ -19,6 +19,7 @@ class OneFile implements Files {
   refusePipes = () => {};
   checkWritable = () => Promise.resolve();
   ownDirectory = () => Promise.resolve();
+  makePrivate = () => Promise.resolve();
   remove = () => Promise.resolve();
 
   listDirectory = () => [];

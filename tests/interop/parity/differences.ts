@@ -228,8 +228,8 @@ const STARTS: readonly Difference[] = [
 
 const RECORDS: readonly Difference[] = [
   [
-    "Only ours warns of a removed key that is still configured.",
-    /"x":"The configuration still has the removed key[^"]*"/,
+    "Only ours warns of an old key that is still configured.",
+    /"x":"The configuration still has an old key[^"]*"/,
     "",
   ],
   ["Each program has a runtime of its own.", /"version":"[^"]*"/, '"version":"<runtime>"'],

@@ -105,6 +105,13 @@ export class FakeFiles implements Files {
     return Promise.resolve();
   }
 
+  makePrivate(path: string): Promise<void> {
+    const cause = this.unwritable.get(path);
+    if (cause !== undefined) return Promise.reject(new FileError("chmod", path, cause));
+    this.worldReadable.delete(path);
+    return Promise.resolve();
+  }
+
   remove(path: string): Promise<void> {
     this.delete(path);
     return Promise.resolve();

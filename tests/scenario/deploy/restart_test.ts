@@ -100,7 +100,7 @@ Deno.test("A host does not restart if its agent would fail to start, or if it ca
   const fault = { kind: "configuration", text: "a.json is not valid" };
   h1.agent.inquiries.tryStart = () => Promise.resolve({ fault, toReload: [], toRestart: [], keys: [] });
   deepEqual([await fleet.rollOut(leader, "v1"), dns.least], [[
-    "h1 failed its agent would fail to restart: a.json is not valid",
+    "h1 failed its agent failed the restart test: a.json is not valid",
   ], 3]);
   h2.setDiskFull(true);
   match(

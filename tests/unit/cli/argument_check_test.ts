@@ -1,5 +1,6 @@
+import { FakeFiles } from "../../lab/platform/fake_files.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
-import { argumentWarnings, lostProtection } from "../../../lib/cli/argument_check.ts";
+import { argumentWarnings, harmfulMistake } from "../../../lib/cli/argument_check.ts";
 import agent from "../../../lib/cli/commands/agent.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type ParsedFlags, parseFlags } from "../../../lib/cli/flags.ts";
@@ -89,7 +90,7 @@ Deno.test("an agent does not start if a quoted or Unicode space hides a security
 
 Deno.test("an agent starts with a warning if a flag that is hidden inside another argument is not a security flag", () => {
   const flags = agentFlags("-node=a\u00a0-join\u00a0B", "-event-handler=x.sh -join B");
-  equal(lostProtection(agent.spec, flags), undefined);
+  equal(harmfulMistake(agent.spec, flags, new FakeFiles()), undefined);
   const warning =
     "'-join' has no effect inside another argument. Put an ordinary space before it, outside of quotes";
   deepEqual(argumentWarnings(agent.spec, flags), [warning]);
@@ -106,7 +107,7 @@ Deno.test("an agent starts if a script, a tag or a name contains the name of a f
       "-config-dir=/srv/a -encrypt/conf",
     ]
   ) {
-    equal(lostProtection(agent.spec, agentFlags(arg)), undefined, arg);
+    equal(harmfulMistake(agent.spec, agentFlags(arg), new FakeFiles()), undefined, arg);
     deepEqual(argumentWarnings(agent.spec, agentFlags(arg)), [], arg);
   }
 });
@@ -118,7 +119,7 @@ Deno.test("an agent only warns if -encrypt or -keyring-file is empty, as from an
       .map((text) => [`-${name}=`, ...text.split(" ")]);
     for (const args of [[`-${name}=`], [`-${name}`, ""], ...followers]) {
       const flags = agentFlags("-node=a", ...args);
-      equal(lostProtection(agent.spec, flags), undefined, args.join(" "));
+      equal(harmfulMistake(agent.spec, flags, new FakeFiles()), undefined, args.join(" "));
       equal(
         argumentWarnings(agent.spec, flags).at(-1),
         `-${name} has no value, so it is ignored. Check for an unset shell variable`,
@@ -140,8 +141,7 @@ Deno.test("no message shows an argument that can be a secret", async () => {
     [["keys", "-list", "-install=", "SECRET"], "Warning: 'serf keys' ignores the argument '<hidden>'"],
     [["members", "-rpc-auth", "=", "SECRET"], "Warning: 'serf members' ignores the argument '<hidden>'"],
     [["members", "-rpc-auth", "my", "SECRET"], "Warning: 'serf members' ignores the argument '<hidden>'"],
-    [["keys", "-install", KEY, KEY], "Warning: 'serf keys' ignores the argument '<hidden>'"],
-    [["keys", KEY], "Warning: 'serf keys' ignores the argument '<hidden>'"],
+    [["members", KEY], "Warning: 'serf members' ignores the argument '<hidden>'"],
     [
       ["keys", `-install\u00a0${KEY}`],
       "-install must be separated from its value by '=' or by an ordinary, unquoted space",

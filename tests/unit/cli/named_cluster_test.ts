@@ -1,4 +1,5 @@
 import { withAddresses } from "../../../lib/agent/invitation.ts";
+import { chosenAgent } from "../../../lib/cli/chosen_agent.ts";
 import { defineCommand } from "../../../lib/cli/command.ts";
 import { givenToken, RPC_FLAGS } from "../../../lib/cli/rpc_options.ts";
 import { parseFlags } from "../../../lib/cli/flags.ts";
@@ -30,11 +31,12 @@ Deno.test("with -cluster, output that suggests a command ends with a reminder to
   equal(await errorsOf("Only the group serf can deploy", "-cluster=cache"), "");
 });
 
-Deno.test("a health check does not send its issued token to another cluster's agent, even before the token files exist", () => {
+Deno.test("a script does not send a copy of its agent's token to another cluster's agent", () => {
+  const files = { "/run/serf@cache/address": "127.0.0.1:1", "/run/serf@cache/admin.token": "serf-token-1" };
   const tokenOf = (token: string) => {
     const env = { SERF_CLUSTER: "cache", SERF_TOKEN_DIR: "/run/serf@cache", SERF_RPC_AUTH: token };
     return givenToken({
-      platform: new FakePlatform({ env }),
+      platform: new FakePlatform({ env, files }),
       flags: parseFlags(RPC_FLAGS, ["-cluster=default"]),
     });
   };
@@ -46,4 +48,14 @@ Deno.test("a host name without a port that is added to a join secret gets the po
   const invitation = { key: "", profile: "lan", label: "", addresses: ["old:8000", "10.0.0.1:8000"] };
   const { addresses } = withAddresses(invitation, ["seeds", "b:1", "_serf._tcp.example.com"]);
   deepEqual(addresses, ["seeds:8000", "b:1", "_serf._tcp.example.com", ...invitation.addresses]);
+});
+
+Deno.test("a handler finds the tokens of a service that it reaches by address", () => {
+  const files = { "/one/run/address": "127.0.0.1:7374", "/run/serf/address": "127.0.0.1:7373" };
+  const platform = new FakePlatform({ env: { SERF_EVENT: "user", SERF_TOKEN_DIR: "/one/run" }, files });
+  const directoryFor = (address: string) =>
+    chosenAgent({ platform, flags: parseFlags(RPC_FLAGS, [`-rpc-addr=${address}`]) }).host.env(
+      "SERF_TOKEN_DIR",
+    );
+  deepEqual(["127.0.0.1:7374", "127.0.0.1:7373"].map(directoryFor), ["/one/run", "/run/serf"]);
 });

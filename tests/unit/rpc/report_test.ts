@@ -1,3 +1,4 @@
+import { RELEASE } from "../../../lib/version.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 import { decodeMulti } from "@msgpack/msgpack";
 import { Conversation, request } from "../../support/rpc_conversation.ts";
@@ -11,7 +12,12 @@ Deno.test("RpcSession: report and diagnose reply with JSON", async () => {
   const [head, report, otherHead, diagnosis] = values(await talk.say(request("report", 2), diagnose));
   deepEqual([head, otherHead], [{ Error: "", Seq: 2 }, { Error: "", Seq: 3 }]);
   deepEqual(JSON.parse(String(report!["Report"])), talk.backend.agentReport);
-  deepEqual(JSON.parse(String(diagnosis!["Diagnosis"])), { writtenAtMs: 1, findings: [], links: {} });
+  deepEqual(JSON.parse(String(diagnosis!["Diagnosis"])), {
+    version: RELEASE,
+    writtenAtMs: 1,
+    findings: [],
+    links: {},
+  });
   deepEqual(talk.backend.calls, [["diagnose", true]]);
   await talk.hangUp();
 });

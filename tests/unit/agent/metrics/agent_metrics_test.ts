@@ -105,10 +105,10 @@ Deno.test("AgentMetrics continues in memory if the address of statsd is invalid"
   metrics.stop();
 });
 
-Deno.test("EventHandlers measures how long each script ran", async () => {
+Deno.test("EventHandlers measures how long each script ran, and leaves its arguments out of the name", async () => {
   const { platform, metrics } = create();
   const handlers = new EventHandlers(
-    [parseEventHandler("cat >/dev/null")],
+    [parseEventHandler("user=cat --password=x")],
     new FakeCluster("me"),
     platform,
     NO_LOG,
@@ -118,5 +118,5 @@ Deno.test("EventHandlers measures how long each script ran", async () => {
   await pass(platform, 250);
   platform.scripts[0]!.end();
   await pass(platform, 10_000);
-  match(metrics.dump(), /\[S\] 'serf-agent\.agent\.invoke\.cat_>\/dev\/null': Count: 1 Sum: 250\.000/);
+  match(metrics.dump(), /\[S\] 'serf-agent\.agent\.invoke\.cat': Count: 1 Sum: 250\.000/);
 });

@@ -183,7 +183,7 @@ Deno.test("init -format=json names the unit, and asks for a restart until the ag
     return [unit, changed, restart];
   };
   host.runAgent();
-  deepEqual(await outcome(), ["serf", true, true]);
+  deepEqual(await outcome("-access=open"), ["serf", true, true]);
   const { secret, messages } = JSON.parse(host.output);
   equal(messages.at(-1), secret);
   deepEqual(await outcome(), ["serf", false, true]);

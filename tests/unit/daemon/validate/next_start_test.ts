@@ -42,7 +42,8 @@ Deno.test("startFault() checks the config files as they are now, and never quote
     ['{\n"rpc_auth": hunter2}', /^\/etc\/a.json:2 is not valid$/],
     [{ hunter2: true }, /^\/etc\/a.json:1 is not valid$/],
     [{ event_handlers: ["nothing=go hunter2"] }, /^event_handlers in \/etc\/a.json:1 is not valid$/],
-    [{ rpc_auth_file: "hunter2" }, /^rpc_auth_file in \S+ cannot be used: no such file or directory$/],
+    [{ rpc_auth_file: "/none" }, /^rpc_auth_file in \S+ cannot be used: no such file or directory$/],
+    [{ rpc_auth_file: "hunter2" }, /^rpc_auth_file in \S+ is not valid$/],
     [{ encrypt_key: NEW_KEY }, /key/],
     [{ encrypt_key: "" }, /key/],
     [{ encrypt_verify_outgoing: false }, /encryption options/],
@@ -97,21 +98,18 @@ Deno.test("an agent checks its next start about once a second, however often oth
   ok(trials >= 4 && trials <= 6, `${trials}`);
 });
 
-Deno.test("a key change names any member that it would cut off, either now or at that member's next start", async () => {
+Deno.test("a key change names each member whose configuration lacks the primary key", async () => {
   const [a, b] = await startPair();
-  const keyring = b.agent.serf.memberlist.keyring!;
-  const { primary } = keyring;
-  keyring.install(new TextEncoder().encode(atob(NEW_KEY)));
-  const refused = await changeKeys(b, "use", NEW_KEY);
-  deepEqual([refused.error, [...refused.messages.keys()], keyring.primary], ["1/2 nodes reported failure", [
-    "a",
-  ], primary]);
-  await changeKeys(b, "install", NEW_KEY);
-  equal((await changeKeys(b, "use", NEW_KEY)).error, "");
-  const removed = await changeKeys(b, "remove", KEY);
-  deepEqual([removed.error, [...removed.messages.keys()]], ["", ["a"]]);
+  const namedBy = async (step: "install" | "use" | "remove", key: string) => {
+    const { error, messages } = await changeKeys(b, step, key);
+    equal(error, "");
+    return [...messages.keys()].sort();
+  };
+  deepEqual(await namedBy("install", NEW_KEY), []);
+  deepEqual(await namedBy("use", NEW_KEY), ["a", "b"]);
+  deepEqual(await namedBy("remove", KEY), ["a", "b"]);
   edit(a, { encrypt_key: NEW_KEY });
-  equal((await changeKeys(b, "remove", KEY)).messages.size, 0);
+  deepEqual(await namedBy("remove", KEY), ["b"]);
 });
 
 Deno.test("startFault() reports a start_join host that has been down for over ten minutes, and a token_dir that others can write to", async () => {

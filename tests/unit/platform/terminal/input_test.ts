@@ -1,6 +1,6 @@
 import { deepEqual, equal, rejects } from "../../../support/assert.ts";
 import { readHidden } from "../../../../lib/platform/terminal/hidden_input.ts";
-import { readInputLine, readInputUntil, readPayload } from "../../../../lib/platform/terminal/input.ts";
+import { readInputUntil, readPayload } from "../../../../lib/platform/terminal/input.ts";
 
 /** An input that gives one chunk for each read. */
 function inputOf(...chunks: readonly (string | Uint8Array)[]) {
@@ -17,23 +17,13 @@ function inputOf(...chunks: readonly (string | Uint8Array)[]) {
   };
 }
 
-Deno.test("readInputLine() reads up to the first line end, or to the end", async () => {
-  equal(await readInputLine(inputOf("a2V5", "\nnext line")), "a2V5");
-  equal(await readInputLine(inputOf("a2", "V5")), "a2V5");
-  equal(await readInputLine(inputOf()), "");
-});
-
-Deno.test("readInputLine() reads a key that PowerShell or Notepad has saved", async () => {
+Deno.test("readInputUntil() reads a key that PowerShell or Notepad has saved", async () => {
   for (const isBigEndian of [false, true]) {
     const units = Array.from("\ufeffa2V5\r\n", (char) => char.charCodeAt(0));
     const bytes = units.flatMap((unit) => isBigEndian ? [unit >> 8, unit & 255] : [unit & 255, unit >> 8]);
-    equal((await readInputLine(inputOf(Uint8Array.from(bytes)))).trim(), "a2V5");
+    equal((await readInputUntil(() => false, inputOf(Uint8Array.from(bytes)))).trim(), "a2V5");
   }
-  equal(await readInputLine(inputOf("\ufeffa2V5\n")), "a2V5");
-});
-
-Deno.test("readInputLine() refuses a line of more than 4096 bytes", async () => {
-  await rejects(readInputLine(inputOf("x".repeat(5000))), { message: "the line is longer than 4096 bytes" });
+  equal(await readInputUntil(() => false, inputOf("\ufeffa2V5\n")), "a2V5\n");
 });
 
 Deno.test("readInputUntil() reads no further than it must, and at most 1 MiB", async () => {

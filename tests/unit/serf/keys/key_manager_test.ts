@@ -173,15 +173,35 @@ Deno.test("KeyManager expects a response from a leaving member, but not from one
   deepEqual([result.nodeCount, [...result.messages.keys()].sort()], [2, ["alive", "leaving"]]);
 });
 
-Deno.test("KeyManager.use() reports an error if the change cannot be sent after the keys were listed", () => {
+/** Calls `use` among the nodes `a` and `b`, which both confirm the installation after `meanwhile` has run. */
+function useAfter(meanwhile: (engine) => void, canSendChange: boolean) {
   const key = new Uint8Array(32);
-  const sinks = [];
-  const manager = makeManager(2, {}, (_name, _payload, _params, sink) => {
-    if (sinks.push(sink) > 1) throw new Error("this node has left");
+  const { engine, querySender } = makeParts({ keyring: new Keyring([key]) });
+  for (const name of "ab") engine.table.add(makeNode(name), MemberStatus.alive, 0n);
+  const sent = [];
+  querySender.send = (name, _payload, _params, sink) => {
+    if (sent.length > 0 && !canSendChange) throw new Error("this node has left");
+    sent.push({ name, sink });
     return { cancel() {} };
-  }, new Keyring([key]));
+  };
   const errors = [];
-  manager.use(key, ({ error }) => errors.push(error));
-  sinks[0].onDone();
-  deepEqual(errors, ["this node has left"]);
+  new KeyManager(engine, querySender).use(key, ({ error }) => errors.push(error));
+  meanwhile(engine);
+  const confirmed = { result: true, message: "", keys: null, primaryKey: "" };
+  for (const name of "ab") {
+    sent[0].sink.onResponse(
+      name,
+      encoded((writer) => encodeKeyResponse(writer, confirmed)),
+    );
+  }
+  return [sent.map(({ name }) => name), errors];
+}
+
+Deno.test("KeyManager.use() switches only if no unconfirmed member has appeared, and reports a failure to send", () => {
+  deepEqual(useAfter(() => {}, true), [["_serf_install-key", "_serf_use-key"], []]);
+  deepEqual(useAfter((engine) => engine.table.add(makeNode("c"), MemberStatus.alive, 0n), true), [
+    ["_serf_install-key"],
+    ["members joined in the meantime; the primary key was not changed"],
+  ]);
+  deepEqual(useAfter(() => {}, false)[1], ["this node has left; the primary key was not changed"]);
 });

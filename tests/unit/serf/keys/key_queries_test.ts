@@ -157,11 +157,13 @@ Deno.test("D.7: a query whose name only starts like a key request gets no answer
   deepEqual([f.sent, keyring.list()], [[], [key(1)]]);
 });
 
-Deno.test("only the removal of a key waits for a warning, and includes it in the response", () => {
+Deno.test("a change of the primary key and a removal wait for a warning, and include it in the response", () => {
   const f = partsFixture([], {}, { keyring: new Keyring([key(1)]) });
-  f.keys.warningOnRemoval = (_key, done) => done("still in use");
-  deepEqual(["install-key", "remove-key"].map((verb, id) => ask(f, verb, request(key(2)), id).message), [
+  f.keys.warningOnChange = (_key, done) => done("still in use");
+  const steps = [["install-key", key(2)], ["use-key", key(2)], ["remove-key", key(1)]];
+  deepEqual(steps.map(([verb, each], id) => ask(f, verb, request(each), id).message), [
     "",
+    "still in use",
     "still in use",
   ]);
 });

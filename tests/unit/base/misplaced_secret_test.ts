@@ -1,0 +1,31 @@
+import { looksLikeSecret, withoutSecret } from "../../../lib/base/misplaced_secret.ts";
+import { equal, ok } from "../../support/assert.ts";
+
+const KEY = "/3Wk7CrclDDucRaDMtS6dqyMfEy1oD/9rz7ZQaRgj78=";
+
+Deno.test("keys, tokens and passwords look like secrets, but ordinary paths don't", () => {
+  const secrets = [KEY, `["${KEY}"]`, KEY.slice(0, 32), "hunter2", "s3cr3t!", "f".repeat(32), "serf2:Wy/x:0"];
+  for (const text of [...secrets, "0b1e7a52-6b0c-4d5e-9f3a-1c2d3e4f5a6b"]) ok(looksLikeSecret(text), text);
+  const paths = [
+    "",
+    "token",
+    "rpc_auth",
+    "key2",
+    "Cluster1.key",
+    "/etc/serf/keys/production/gossip",
+    "$KEY_FILE",
+  ];
+  for (const text of [...paths, "/Users/Bob/serf/keys/production", "C:\\serf\\KEY"]) {
+    ok(!looksLikeSecret(text), text);
+  }
+});
+
+Deno.test("a join address is masked only if it can hold a secret", () => {
+  equal(withoutSecret("tag_key=a provider=vsphere password=X"), "provider=vsphere <hidden>");
+  equal(withoutSecret(KEY), "<hidden>");
+  equal(withoutSecret("serf2:WyJ4Il0=:00000000"), "<hidden>");
+  equal(withoutSecret("https://user:X@host"), "https://<hidden>@host");
+  for (const address of ["serf1:7946", "WEBSERVERPRODUCTION0123456", "web 1/10.0.0.1", "[::1]:7946"]) {
+    equal(withoutSecret(address), address);
+  }
+});
