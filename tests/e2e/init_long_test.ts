@@ -132,7 +132,7 @@ testInit("a second run changes nothing, and another key is refused", async (one,
   const other = secretIn(await two.run("serf init -dir=d"));
   await one.refuses(
     join(other),
-    /^This host already has a different key in \S+keyring\. .* remove that file and \S+cluster\.json/,
+    /^This host already has a different key in \S+keyring\. .* 'Move a host to another cluster'/,
   );
   await one.run(`rm d/cluster.json`);
   await one.refuses(
@@ -190,7 +190,7 @@ testInit("after a key rotation, only the newly printed secret works", async (one
 
   await one.refuses(
     join(old),
-    /^This host already has a different key in \S+\. The secret may be outdated: /,
+    /^This host already has a different key in \S+\. If it missed a key rotation, copy .* get a current secret/,
   );
 
   const printed = decodeSecret(await one.run("serf init -print"));

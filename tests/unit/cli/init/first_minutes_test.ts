@@ -205,3 +205,29 @@ Deno.test("init refuses a container bridge address that the agent would restore 
   await host.refuses(["-node=web1"], /172.17.0.1 is on docker0.* use -advertise=10.0.0.5/);
   match(await host.init("-node=web2"), /This host is 10.0.0.5/);
 });
+
+Deno.test("a new cluster restricts access, a joining host inherits the choice, and a repeated init changes nothing", async () => {
+  const isRestricted = (host: Host) => host.files.stat("/etc/serf/access.json") !== undefined;
+  for (const [flags, expected] of [[[], true], [["-access=open"], false]]) {
+    const first = new Host(PRIVATE);
+    const { secret } = JSON.parse(await first.init("-format=json", ...flags));
+    match(await first.init(), /Nothing was changed/);
+    const second = new Host({ eth0: "10.0.0.3/24" });
+    await second.init(second.join(secret));
+    deepEqual([isRestricted(first), isRestricted(second)], [expected, expected]);
+  }
+});
+
+Deno.test("on Windows, a new cluster stays open with a warning, and a restricted one is refused with the way out", async () => {
+  const windows = () => {
+    const host = new Host({ eth0: "10.0.0.3/24" });
+    return Object.assign(host, { runtime: { ...host.runtime, os: "windows" } });
+  };
+  const first = windows();
+  await first.init("-dir=/d");
+  match(first.errors, /^Warning: Any user on this host can deploy.* set 'rpc_auth'/m);
+  const { secret } = JSON.parse(await new Host(PRIVATE).init("-format=json"));
+  const second = windows();
+  await second.refuses(["-dir=/d", second.join(secret)], /^This cluster restricts access.* Use -access=open/);
+  await second.init("-dir=/d", second.join(secret), "-access=open");
+});
