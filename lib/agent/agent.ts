@@ -45,6 +45,7 @@ import { countTraffic, type Reporter } from "./diagnosis/reporter.ts";
 import { Deployments } from "../deploy/deployments.ts";
 import { finished } from "../support/timing.ts";
 import type { HostServices } from "../checks/host_services.ts";
+import { connectOnceRuns } from "./once_calls.ts";
 
 /**
  * A Serf agent. The diagram shows its states and the methods that change them:
@@ -170,6 +171,7 @@ export class Agent {
     serf.events.onSkipped = (cause) => history.onEventsSkipped(cause);
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
     this.deployments = this.#startDeployments(started, platform);
+    connectOnceRuns(this.handlers.once, this.deployments.calls);
     this.finished = promise;
     this.#platform = platform;
     this.transport = transport;

@@ -24,6 +24,7 @@ const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
   removed: "was no longer configured",
   ended: "had not started when the agent stopped",
   discarded: "had not started when the snapshot was replaced",
+  interrupted: "was about to start when the agent stopped, and may not have run",
 };
 
 /**

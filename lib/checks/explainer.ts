@@ -107,7 +107,7 @@ export class Explainer {
     this.#hasProcess = true;
     clock.arm(this.#timeout, TIMEOUT_MS);
     const onOutput = (chunk: Uint8Array) => run.output.write(chunk);
-    const options = { env: {}, input: NO_BYTES, onOutput, abort: run.abort.signal };
+    const options = { env: {}, input: NO_BYTES, onOutput, abort: run.abort.signal, isUnlisted: true };
     const failure = await this.#platform.runScript(this.#command, options)
       .then(({ failure }) => failure, errorText);
     this.#hasProcess = false;

@@ -67,6 +67,7 @@ export interface DeploymentsOptions {
 }
 
 export class Deployments implements RunAdmitter {
+  readonly calls: PeerCalls;
   readonly retained: RetainedValues;
   readonly files: LocalSetManager;
   /** Loads the survey code on first use. A survey asks all members about their deployments. */
@@ -87,6 +88,7 @@ export class Deployments implements RunAdmitter {
     const calls = new PeerCalls(serf, clock);
     const cluster: Cluster = { roster: serf, calls, order: new EventOrder(serf), clock, random };
 
+    this.calls = calls;
     this.#options = options;
     this.#cluster = cluster;
     this.#logger = new LogLimiter(clock, options.logger, LINES_BURST, LINES_PER_SECOND);

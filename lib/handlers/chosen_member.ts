@@ -7,7 +7,7 @@
  * handler may run on two members or not at all.
  */
 import { createHash } from "node:crypto";
-import type { SerfEvent } from "../serf/events.ts";
+import type { QueryEvent, SerfEvent, UserEvent } from "../serf/events.ts";
 import type { LamportTime } from "../serf/lamport/lamport_clock.ts";
 import { type ListedMember, MemberStatus } from "../serf/members/member.ts";
 import { hasTags } from "./event_handler.ts";
@@ -44,19 +44,37 @@ export function localShare(
   cluster: ClusterView,
 ): SerfEvent | undefined {
   const self = cluster.localMember();
-  const isCandidate = (member: Candidate) => member.status === MemberStatus.alive && hasTags(member, tags);
-  if (!isCandidate(self)) return undefined;
-  const others = cluster.members().filter((member) => member.name !== self.name && isCandidate(member));
+  if (!isCandidate(self, tags)) return undefined;
+  const others = otherCandidates(tags, cluster);
   if (event.type === "user" || event.type === "query") {
-    return isChosen(self, others, `${event.type}:${event.name}:${event.lTime}`) ? event : undefined;
+    return isChosen(self, others, textOf(event)) ? event : undefined;
   }
   const members = event.members.filter(({ name }) => {
     const text = `${event.type}:${name}`;
     const joined = event.type === "member-join" ? cluster.member(name) : undefined;
     if (joined === undefined) return isChosen(self, others, text);
-    return handlesJoin(joined, isCandidate(joined), self, others, text);
+    return handlesJoin(joined, isCandidate(joined, tags), self, others, text);
   });
   return members.length === 0 ? undefined : { type: event.type, members };
+}
+
+/** Returns the other members in the order in which they would be chosen if the local node were gone. */
+export function substitutesFor(event: UserEvent, tags: ReadonlyMap<string, string>, cluster: ClusterView): string[] {
+  const ranked = otherCandidates(tags, cluster).map(({ name }) => ({ name, hash: hashOf(textOf(event), name) }));
+  return ranked.sort((a, b) => a.hash < b.hash ? -1 : 1).map(({ name }) => name);
+}
+
+function isCandidate(member: Candidate, tags: ReadonlyMap<string, string>): boolean {
+  return member.status === MemberStatus.alive && hasTags(member, tags);
+}
+
+function otherCandidates(tags: ReadonlyMap<string, string>, cluster: ClusterView): Candidate[] {
+  const { name } = cluster.localMember();
+  return cluster.members().filter((member) => member.name !== name && isCandidate(member, tags));
+}
+
+function textOf({ type, name, lTime }: UserEvent | QueryEvent): string {
+  return `${type}:${name}:${lTime}`;
 }
 
 /**
@@ -70,7 +88,7 @@ export function localShare(
  */
 function handlesJoin(
   joined: Candidate,
-  isCandidate: boolean,
+  isJoinedCandidate: boolean,
   self: Candidate,
   others: readonly Candidate[],
   event: string,
@@ -79,7 +97,7 @@ function handlesJoin(
     name !== joined.name && statusTime <= joined.statusTime;
   if (isOlder(self)) return isChosen(self, others, event, isOlder);
   if (others.some(isOlder)) return false;
-  if (isCandidate && joined.goneMs === 0) return self.name === joined.name;
+  if (isJoinedCandidate && joined.goneMs === 0) return self.name === joined.name;
   const rest = others.filter(({ name }) => name !== joined.name);
   const isOldest = rest.every(({ statusTime }) => statusTime >= self.statusTime);
   return isOldest && isChosen(self, rest, event, ({ statusTime }) => statusTime === self.statusTime);

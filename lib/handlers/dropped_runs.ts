@@ -13,7 +13,8 @@ const CAUSES = {
   full: "the handler cannot keep up, and its queue is full. Make it faster, or set 'parallel'",
   removed: "the handler is no longer configured",
   ended: "the agent is shutting down. Only user events are saved, and only if snapshot_path is set",
-  discarded: "the snapshot is new, or an earlier version has used it since the events were saved",
+  discarded: "the snapshot is new, or another program has used it since the events were saved",
+  interrupted: "the agent stopped just as it was starting the handler, which may not have run",
 } as const;
 
 export interface DroppedRun {

@@ -7,10 +7,12 @@ import type { EventReports } from "../serf/event_log/event_log.ts";
 import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { type ClusterView, localShare } from "./chosen_member.ts";
 import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
+import { HandlerEdits, type HandlerOutline, outlineOf, tagsText } from "./edited_handlers.ts";
+import { OnceRuns } from "./once_runs.ts";
 import { type SavedBackups, SavedEvents } from "./saved_events.ts";
 import { hashScript, type SavedEvent } from "./saved_records.ts";
 import { commandOf, nameScripts } from "./script_names.ts";
-import { isSerial, nextSerialQueue, ScriptQueue, type ScriptRun } from "./script_queue.ts";
+import { type Admission, isSerial, nextSerialQueue, ScriptQueue, type ScriptRun } from "./script_queue.ts";
 import { type EventHandler, handlersFor, hasTags } from "./event_handler.ts";
 import { type RunContext, runHandler, testCondition } from "./handler_run.ts";
 import { currentSigners, restoredHandler, successorOf } from "./handler_successor.ts";
@@ -30,15 +32,16 @@ const RUN_LINES_PER_SECOND = 10;
 /** How long a running script delays the recreation of deleted state files. */
 const PURGE_MS = 600_000;
 
-const DROP_TEXTS: Readonly<Record<DroppedRun["cause"], string>> = {
+type DropCause = keyof typeof DROP_TEXTS;
+
+const DROP_TEXTS = {
   removed: "a reload has removed the handler",
   ended: "the agent is shutting down",
   full: "too many events are queued for the handler",
-  discarded: "the file of saved events was discarded",
 };
 
 /** The part of the user event log that handlers use. */
-export type HandlerEventLog = Pick<EventReports, "journal" | "senderOf">;
+export type HandlerEventLog = Pick<EventReports, "journal" | "senderOf" | "mayBeMissed">;
 
 export type AdmittedRun = Pick<ScriptRun, "handler" | "watcher">;
 
@@ -58,7 +61,7 @@ const ADMIT_ALL: RunAdmitter = {
   admit: (_, handlers) => handlers.map((handler) => ({ handler })),
   onReplaced() {},
 };
-const NO_EVENT_LOG: HandlerEventLog = { journal: undefined, senderOf: () => "" };
+const NO_EVENT_LOG: HandlerEventLog = { journal: undefined, senderOf: () => "", mayBeMissed: () => false };
 
 /**
  * Runs handler scripts in the background. Each script handles one event at a time, oldest first, unless its `parallel`
@@ -66,6 +69,7 @@ const NO_EVENT_LOG: HandlerEventLog = { journal: undefined, senderOf: () => "" }
  */
 export class EventHandlers {
   readonly dropped: DroppedRuns;
+  readonly once: OnceRuns;
   readonly #admitter: RunAdmitter;
   readonly #cluster: ClusterView;
   readonly #eventLog: HandlerEventLog;
@@ -113,6 +117,8 @@ export class EventHandlers {
     this.#eventLog = eventLog;
     this.#saved = eventLog.journal && new SavedEvents(eventLog.journal, platform.clock, logger);
     this.dropped = new DroppedRuns(platform.clock, logger, metrics);
+    this.once = new OnceRuns(cluster, this.#saved?.earlierTaken ?? []);
+    if (this.#saved !== undefined) this.#saved.taken = () => this.once.taken;
   }
 
   /** Called when a handler fails. `command` is the script's name, as returned by {@linkcode names}. */
@@ -151,28 +157,34 @@ export class EventHandlers {
    * @returns the events that were waiting to be coalesced.
    */
   restore(): UserEvent[] {
+    if (this.#saved === undefined) return [];
     const buffered: UserEvent[] = [];
-    const hashes = new Map(this.#handlers.map(({ script }) => [script, hashScript(script)]));
+    const outlines = outlinesOf(this.#handlers);
+    const edits = new HandlerEdits(this.#saved.outlines, outlines);
+    this.#saved.outlines = outlines;
     const self = this.#cluster.localMember();
-    for (const saved of this.#saved?.all() ?? []) {
+    for (const saved of this.#saved.all()) {
       const { event, script, sender, isBuffered } = saved;
       const matching = handlersFor(event, this.#handlers);
-      const handlers = matching.filter((handler) =>
-        !isBuffered && hashes.get(handler.script) === script.hash
-      );
-      const handler = restoredHandler(handlers, matching, self);
+      const handlers = [
+        ...matching.filter((handler) => hashScript(handler.script) === script.hash),
+        ...edits.heirsOf(event, script.hash).map((index) => this.#handlers[index]!),
+      ];
+      const handler = isBuffered ? undefined : restoredHandler(handlers, matching, self);
       if (handler !== undefined) {
         this.#queueOf(handler.script).isPaused = true;
-        this.#enqueue({ ...this.#admitter.admit(event, [handler], true)[0]!, event, saved });
+        const admitted = this.#admitter.admit(event, [handler], true)[0]!;
+        this.#enqueue({ ...admitted, event, saved: this.#savedFor(handler, saved) });
         continue;
       }
-      this.#saved?.remove(saved);
+      this.#saved.remove(saved);
       if (isBuffered && matching.length > 0) buffered.push(event);
       else this.dropped.add(script.command, sender, "removed");
     }
-    for (const { script, sender } of this.#saved?.discarded() ?? []) {
+    for (const { script, sender } of this.#saved.discarded()) {
       this.dropped.add(script.command, sender, "discarded");
     }
+    for (const { command, sender } of this.#saved.interrupted) this.dropped.add(command, sender, "interrupted");
     this.dropped.flushLog();
     return buffered;
   }
@@ -217,7 +229,7 @@ export class EventHandlers {
       if (localEvent === undefined) continue;
       if (localEvent.type === "user") {
         const saved = this.#saved?.add(localEvent, this.#senderOf(localEvent), script, this.#nameOf(script));
-        this.#enqueue({ ...run, event: localEvent, saved });
+        this.#enqueue({ ...run, event: localEvent, saved, ...once && this.#claim(localEvent, tags) });
       } else if (localEvent.type === "query") {
         localEvent.claim();
         this.#enqueue({ ...run, event: localEvent });
@@ -242,17 +254,21 @@ export class EventHandlers {
   }
 
   /**
-   * Replaces all handlers. Running scripts continue. Events queued for a removed script are dropped. Other queued
-   * events use the handler's new options, or its old options if its filters changed.
+   * Replaces all handlers. Running scripts continue. Events queued for an edited command pass to the new command, and
+   * those for a removed one are dropped. Other queued events use the handler's new options, or its old options if its
+   * filters changed.
    */
   replace(handlers: readonly EventHandler[]): void {
+    const outlines = outlinesOf(handlers);
+    const edits = new HandlerEdits(outlinesOf(this.#handlers), outlines);
+    if (this.#saved !== undefined) this.#saved.outlines = outlines;
     this.#handlers = handlers;
     this.#names = nameScripts(handlers.map(({ script }) => script));
     this.#description = undefined;
     const isRemoved = (script: string) => !handlers.some((handler) => handler.script === script);
+    this.#handOver(edits);
     for (const [script, queue] of this.#queues) {
       queue.name = this.#nameOf(script);
-      queue.undoStarts();
       if (isRemoved(script)) queue.takeAll().forEach((run) => this.#drop(run, "removed"));
       for (const run of queue.waiting) run.handler = successorOf(run.handler, handlers);
       this.#startWaiting(queue);
@@ -322,6 +338,60 @@ export class EventHandlers {
     await Promise.all(this.#runs.keys());
   }
 
+  /** Moves the queued runs of edited commands to the queues of the new commands. */
+  #handOver(edits: HandlerEdits): void {
+    for (const queue of this.#queues.values()) queue.undoStarts();
+    // Two handlers can swap their commands, so empty all queues first.
+    const taken = Array.from(this.#queues.values(), (queue) => ({ queue, runs: queue.takeAll() }));
+    for (const { queue, runs } of taken) {
+      for (const run of runs) {
+        const { event, handler: { script, tags }, saved, watcher } = run;
+        const heirs = edits.heirsOf(event, hashScript(script)).map((index) => this.#handlers[index]!);
+        const handler = heirs.find((each) => tagsText(each.tags) === tagsText(tags));
+        // A rollout has checked and prepared the host with the old handler, so it fails instead.
+        if (handler === undefined || run.isDeployment || run.isPreparation) {
+          queue.add(run);
+          continue;
+        }
+        const admitted = event.type === "user" ? this.#admitter.admit(event, [handler], true)[0]! : { handler };
+        watcher?.onEnd({ failure: "", lines: () => [], hasNotBegun: true });
+        const target = this.#queueOf(handler.script);
+        target.add({ ...run, watcher: undefined, ...admitted, saved: saved && this.#savedFor(handler, saved) });
+        target.isPaused ||= queue.isPaused;
+        for (const active of queue.running) target.running.add(active);
+      }
+    }
+  }
+
+  /** Saves the event again if it was saved for another script. */
+  #savedFor({ script }: EventHandler, saved: SavedEvent): SavedEvent {
+    if (hashScript(script) === saved.script.hash) return saved;
+    this.#saved!.remove(saved);
+    return this.#saved!.add(saved.event, saved.sender, script, this.#nameOf(script));
+  }
+
+  /** Takes on a `once` run. If this member may have missed the event, the run waits for the other members' answers. */
+  #claim(event: UserEvent, tags: ReadonlyMap<string, string>): Pick<ScriptRun, "gate"> {
+    const take = () => {
+      const key = this.once.take(event, tags);
+      this.#saved?.onTaken(key);
+    };
+    const taker = this.#eventLog.mayBeMissed(event) ? this.once.findTaker(event, tags) : undefined;
+    if (taker === undefined) {
+      take();
+      return {};
+    }
+    const gate: { admission: Admission } = { admission: "wait" };
+    void taker.then((name) => {
+      if (this.#isStopped) return;
+      gate.admission = name === undefined ? "start" : "skip";
+      if (name === undefined) take();
+      else this.#runLines.log(LogLevel.info, `agent: Skipping a 'once' run for '${event.name}', because ${name} took it`);
+      this.startAll();
+    });
+    return { gate };
+  }
+
   #describe(): Record<string, string> {
     const scripts = new Map<string, string[]>();
     for (const { script, filters } of this.#handlers) {
@@ -356,7 +426,7 @@ export class EventHandlers {
     }
   }
 
-  #drop({ handler, event, saved, watcher }: ScriptRun, cause: DroppedRun["cause"]): void {
+  #drop({ handler, event, saved, watcher }: ScriptRun, cause: DropCause): void {
     watcher?.onEnd({ failure: DROP_TEXTS[cause], lines: () => [] });
     releaseQuery(event);
     if (saved !== undefined) this.#saved?.remove(saved);
@@ -378,7 +448,8 @@ export class EventHandlers {
   #startWaiting(queue: ScriptQueue): void {
     while (!this.#isClosed && queue.canStart) {
       if (isSerial(queue.waiting[0]!)) return this.#startNextSerial();
-      const admission = queue.waiting[0]!.watcher?.admit() ?? "start";
+      const { gate, watcher } = queue.waiting[0]!;
+      const admission = gate !== undefined && gate.admission !== "start" ? gate.admission : watcher?.admit() ?? "start";
       if (admission === "wait") return;
       const run = queue.take();
       const start = { run, undo: () => {} };
@@ -416,18 +487,23 @@ export class EventHandlers {
     const stats = this.#scriptStats.get(script) ?? new ScriptStats(this.#platform.clock);
     this.#scriptStats.set(script, stats);
     const start = stats.onStart(event, isDeployment);
-    queue.running++;
+    queue.running.add(run);
     if (isSerial(run)) this.#isSerialRunning = true;
     const { failure, lastLine, answered, end } = await runHandler(this.#context, run);
     void answered.then(() => releaseQuery(event));
-    queue.running--;
+    this.#onBegun(run);
+    const queues = [...this.#queues].filter(([, each]) => each.running.delete(run));
     if (isSerial(run)) this.#isSerialRunning = false;
     this.#metrics.sample(`agent.invoke.${queue.name}`, stats.onEnd(start, failure, lastLine));
     if (failure !== "") this.onFailure(queue.name, failure);
     watcher?.onEnd(end);
-    this.#startWaiting(queue);
+    for (const [, each] of queues) this.#startWaiting(each);
     this.#startNextSerial();
-    if (queue.isIdle) this.#queues.delete(script);
+    for (const [key, each] of queues) if (each.isIdle) this.#queues.delete(key);
+  }
+
+  #onBegun({ saved }: ScriptRun): void {
+    if (saved !== undefined && !this.#isStopped) this.#saved?.onBegun(saved);
   }
 
   get #context(): RunContext {
@@ -436,9 +512,14 @@ export class EventHandlers {
       logger: this.#runLines,
       self: () => this.#cluster.localMember(),
       isStopped: () => this.#isStopped,
+      onBegun: (run) => this.#onBegun(run),
       signersOf: ({ handler }) => currentSigners(handler, this.#handlers),
     };
   }
+}
+
+function outlinesOf(handlers: readonly EventHandler[]): HandlerOutline[] {
+  return handlers.map((handler) => outlineOf(handler, hashScript(handler.script)));
 }
 
 /** If the event is a query, tells Serf that this script will not respond. Has no effect after a response. */

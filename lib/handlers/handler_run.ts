@@ -33,6 +33,8 @@ export interface RunContext {
   readonly logger: Logger;
   self(): TaggedNode;
   isStopped(): boolean;
+  /** Called once the handler's own script is sure to run. */
+  onBegun(run: ScriptRun): void;
   /** The signers file that the current configuration requires for this run, if any. */
   signersOf(run: ScriptRun): RequiredSigners;
 }
@@ -51,7 +53,7 @@ export async function runHandler(context: RunContext, run: ScriptRun): Promise<H
     const preparation = await prepare(context, run);
     if (preparation.failure !== "") return preparation;
   }
-  const outcome = await runCommand(context, run, handler, watcher);
+  const outcome = await runCommand(context, run, { ...handler, onReleased: () => context.onBegun(run) }, watcher);
   const isRestarting = handler.restarts !== undefined && outcome.failure === "" && !outcome.hasDeclined;
   return { ...outcome, end: { ...endOf(outcome, handler.script), isRestarting } };
 }

@@ -4,15 +4,8 @@ import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { EventJournal } from "../serf/event_log/position_file.ts";
 import type { UserEvent } from "../serf/events.ts";
-import {
-  decodeBackups,
-  decodeRecords,
-  encodeBackup,
-  encodeDone,
-  encodeWaiting,
-  hashScript,
-  type SavedEvent,
-} from "./saved_records.ts";
+import type { HandlerOutline } from "./edited_handlers.ts";
+import { decodeBackups, decodeOutlines, decodeRecords, decodeStarting, decodeTaken, encodeBackup, encodeDone, encodeOutlines, encodeStarting, encodeTaken, encodeWaiting, hashScript, type SavedEvent, type StartingRun } from "./saved_records.ts";
 
 /** Maximum time that a run waits for its start to be recorded on disk. */
 const START_MS = 5_000;
@@ -30,11 +23,16 @@ export interface SavedBackups {
 
 export class SavedEvents {
   readonly backups: SavedBackups;
+  /** Supplies the `once` runs to keep when the file is rewritten. */
+  taken: () => readonly string[] = () => this.earlierTaken;
   readonly #journal: EventJournal;
   readonly #clock: Clock;
   readonly #logger: Logger;
   // Bounded by the limits of the script queues and the coalescer.
   readonly #waiting: Set<SavedEvent>;
+  // At most `parallel` entries for each script.
+  readonly #starting = new Set<SavedEvent>();
+  #outlines: readonly HandlerOutline[];
   #lastKey: number;
 
   /** Starts with the events that were queued when the agent last stopped. */
@@ -44,11 +42,11 @@ export class SavedEvents {
     this.#clock = clock;
     this.#logger = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND);
     this.#waiting = new Set(waiting);
+    this.#outlines = decodeOutlines(journal.restored);
     this.#lastKey = waiting.at(-1)?.key ?? 0;
     const restored = decodeBackups(journal.restored);
     const keep = (allBackups: () => readonly unknown[]) => {
-      journal.records =
-        () => [...Array.from(this.#waiting, encodeWaiting), ...allBackups().map(encodeBackup)];
+      journal.records = () => [...this.#records(), ...allBackups().map(encodeBackup)];
     };
     keep(() => restored);
     this.backups = { restored, keep, append: (backup) => journal.append(encodeBackup(backup)) };
@@ -62,6 +60,34 @@ export class SavedEvents {
   /** The events that are still queued. */
   all(): SavedEvent[] {
     return [...this.#waiting];
+  }
+
+  /** The runs that were starting when the agent stopped. They are not rerun, because their script may have begun. */
+  get interrupted(): StartingRun[] {
+    return decodeStarting(this.#journal.restored);
+  }
+
+  get earlierTaken(): string[] {
+    return decodeTaken(this.#journal.restored);
+  }
+
+  /** The handlers that the queued events are meant for. */
+  get outlines(): readonly HandlerOutline[] {
+    return this.#outlines;
+  }
+
+  set outlines(outlines: readonly HandlerOutline[]) {
+    if (JSON.stringify(outlines) !== JSON.stringify(this.#outlines)) this.#journal.append(encodeOutlines(outlines));
+    this.#outlines = outlines;
+  }
+
+  onTaken(key: string): void {
+    this.#journal.append(encodeTaken([key]));
+  }
+
+  /** Call this once a run's script is sure to run, and when the run ends. */
+  onBegun(saved: SavedEvent): void {
+    if (this.#starting.delete(saved)) this.#journal.append(encodeDone(saved));
   }
 
   /** The queued events from a file that was discarded because it doesn't match the snapshot. */
@@ -105,7 +131,11 @@ export class SavedEvents {
     };
     const timer = new Timer(() => end(`the disk did not respond within ${START_MS / 1_000}s`));
     this.#clock.arm(timer, START_MS);
-    if (saved !== undefined) this.remove(saved);
+    if (saved !== undefined) {
+      this.#waiting.delete(saved);
+      this.#starting.add(saved);
+      this.#journal.append(encodeStarting(saved));
+    }
     this.#journal.sync((error) => end(error?.message));
     return () => {
       isSettled = true;
@@ -114,7 +144,18 @@ export class SavedEvents {
     };
   }
 
+  #records(): unknown[] {
+    const taken = this.taken();
+    return [
+      ...this.#outlines.length > 0 ? [encodeOutlines(this.#outlines)] : [],
+      ...taken.length > 0 ? [encodeTaken(taken)] : [],
+      ...Array.from(this.#starting, encodeStarting),
+      ...Array.from(this.#waiting, encodeWaiting),
+    ];
+  }
+
   #save(saved: SavedEvent): void {
+    this.#starting.delete(saved);
     this.#waiting.add(saved);
     this.#journal.append(encodeWaiting(saved));
   }

@@ -6,9 +6,11 @@
 import { createHash } from "node:crypto";
 import { attempt } from "../base/attempt.ts";
 import { decodeBase64, encodeBase64 } from "../base/base64.ts";
+import { listOf, readStored } from "../base/schema.ts";
 import type { UserEvent } from "../serf/events.ts";
 import { decodeText, encodeText } from "../wire/text.ts";
 import { setNewest } from "../base/newest_entries.ts";
+import { HANDLER_OUTLINE, type HandlerOutline } from "./edited_handlers.ts";
 
 /** The script that an event is queued for. Its arguments are not saved, because they may contain secrets. */
 export interface SavedScript {
@@ -59,6 +61,45 @@ export function encodeWaiting({ key, event, sender, script, isBuffered }: SavedE
 /** Encodes the record that marks an event as no longer queued. */
 export function encodeDone({ key }: SavedEvent): unknown {
   return { done: key };
+}
+
+/** A run whose start was recorded, but whose script is not known to have begun. */
+export interface StartingRun {
+  readonly command: string;
+  readonly sender: string;
+}
+
+/** Like {@linkcode encodeDone}, but the run counts as starting until another record with its key follows. */
+export function encodeStarting({ key, script, sender }: SavedEvent): unknown {
+  return { done: key, starting: [script.command, sender] };
+}
+
+/** Returns the runs that were starting when the file ended. */
+export function decodeStarting(records: readonly unknown[]): StartingRun[] {
+  const runs = new Map<unknown, StartingRun>();
+  for (const { key, done = key, starting } of records.map(Object)) {
+    if (isList(starting, 2, isText)) runs.set(done, { command: starting[0]!, sender: starting[1]! });
+    else runs.delete(done);
+  }
+  return [...runs.values()];
+}
+
+/** Encodes the handlers that the queued events are meant for. The last such record counts. */
+export function encodeOutlines(handlers: readonly HandlerOutline[]): unknown {
+  return { done: 0, handlers };
+}
+
+export function decodeOutlines(records: readonly unknown[]): readonly HandlerOutline[] {
+  return readStored(listOf(HANDLER_OUTLINE), records.map(Object).findLast(({ handlers }) => handlers)?.handlers) ?? [];
+}
+
+/** Encodes runs that this member took on for handlers with `once`. See once_runs.ts. */
+export function encodeTaken(keys: readonly string[]): unknown {
+  return { done: 0, taken: keys };
+}
+
+export function decodeTaken(records: readonly unknown[]): string[] {
+  return records.map(Object).flatMap(({ taken = [] }) => taken).filter(isText);
 }
 
 /** Encodes a record that is not tied to an event. It uses key 0, which no event has. */

@@ -62,6 +62,8 @@ export interface ScriptRun {
   /** Only user events are saved, and only with a snapshot. */
   readonly saved?: SavedEvent | undefined;
   readonly watcher?: RunWatcher | undefined;
+  /** For a `once` run that another member may have taken: `wait` until that is known. */
+  readonly gate?: { admission: Admission };
   /** Tags that the script sees in addition to the node's current tags. */
   readonly tags?: ReadonlyMap<string, string>;
   /** True for a rollout or a catch-up, which may take minutes. */
@@ -73,8 +75,8 @@ export interface ScriptRun {
 export class ScriptQueue {
   /** The script's name in reports. Stored here because runs can continue after their handler is removed. */
   name: string;
-  /** The number of running processes. */
-  running = 0;
+  /** The runs in progress. After an edit of the command, they include those of the old command. */
+  readonly running = new Set<ScriptRun>();
   /** Runs that are waiting for their start to be recorded on disk, oldest first. At most `parallel` entries. */
   readonly starting: { readonly run: ScriptRun; undo: () => void }[] = [];
   /** True while runs restored after a restart are waiting for the agent to serve RPC requests. */
@@ -98,11 +100,11 @@ export class ScriptQueue {
   }
 
   get canStart(): boolean {
-    return !this.isPaused && this.running + this.starting.length < (this.#waiting[0]?.handler.parallel ?? 0);
+    return !this.isPaused && this.running.size + this.starting.length < (this.#waiting[0]?.handler.parallel ?? 0);
   }
 
   get isIdle(): boolean {
-    return this.running + this.starting.length + this.#waiting.length === 0;
+    return this.running.size + this.starting.length + this.#waiting.length === 0;
   }
 
   add(run: ScriptRun): void {

@@ -30,6 +30,8 @@ export interface Script extends Pick<EventHandler, "script" | "timeoutMs" | "res
   readonly isCondition?: boolean;
   /** True for a `prepare` command, whose output is never sent as a query response. */
   readonly isPreparation?: boolean;
+  /** Called once the script is sure to run, even if the agent is killed. */
+  readonly onReleased?: (() => void) | undefined;
 }
 
 export type ScriptWatcher = Partial<Pick<RunWatcher, "signal" | "env" | "onStart" | "onOutput">>;
@@ -75,7 +77,7 @@ const QUIET_MS = 1_000;
  */
 export async function runScriptFor(
   event: SerfEvent,
-  { script, timeoutMs, restarts, isCondition = false, isPreparation = false }: Script,
+  { script, timeoutMs, restarts, isCondition = false, isPreparation = false, onReleased }: Script,
   self: TaggedNode,
   platform: ScriptPlatform,
   logger: Logger,
@@ -112,6 +114,9 @@ export async function runScriptFor(
       },
       abort: abort.signal,
       onStart: (pid) => watcher.onStart?.(pid),
+      onReleased: () => onReleased?.(),
+      // A handler's own command stays visible, as with HashiCorp's agent.
+      isUnlisted: isCondition || isPreparation,
     });
     if (result.inputFailure !== undefined) {
       log(LogLevel.error, `Error writing payload: ${result.inputFailure}`);

@@ -72,6 +72,7 @@ export class MemberJoins {
     const member: JoiningMember = {
       serf,
       contact: (contacts, replay, choice) => this.#contact(contacts, replay, choice),
+      howToJoin: (address) => `call join("${address}")`,
       onAttempt: (_listed, _withFallbacks, all) =>
         void all.then(({ failures }) => this.#reportRejections(failures)),
     };

@@ -46,10 +46,11 @@ export interface MemberlistDelegate {
      *
      * @param state valid until the last step of the merge.
      * @param join true if the push/pull is part of a join.
+     * @param dialed the address that this node connected to. Undefined if the peer connected.
      * @returns an iterable that performs the merge in steps, so that other messages can be handled in between.
      * @throws {WireError} when the state is malformed.
      */
-    merge(state: Uint8Array, join: boolean): Iterable<undefined>;
+    merge(state: Uint8Array, join: boolean, dialed?: Address): Iterable<undefined>;
   };
   readonly coordinates: {
     /**

@@ -182,6 +182,10 @@ export interface ScriptOptions {
   readonly abort?: AbortSignal;
   /** Called with the process ID of the shell, as soon as it has started. */
   onStart?(pid: number): void;
+  /** Called once the script is sure to run. Until then, it doesn't start if this process ends. */
+  onReleased?(): void;
+  /** True to keep the script out of every command line, where `pgrep -f` would find it. No effect on Windows. */
+  readonly isUnlisted?: boolean;
 }
 
 export interface ScriptResult {

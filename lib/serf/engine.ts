@@ -11,6 +11,7 @@ import { Broadcasts } from "./gossip/broadcasts.ts";
 import type { QueryEvent, SerfEvent, UserEvent } from "./events.ts";
 import { IntentBuffer } from "./intents/intent_buffer.ts";
 import { LamportClock } from "./lamport/lamport_clock.ts";
+import { Departures } from "./members/departures.ts";
 import { MemberEventSource } from "./members/member_event_source.ts";
 import { MemberLog } from "./members/member_log.ts";
 import { type MemberRecord, MemberTable } from "./members/member_table.ts";
@@ -74,6 +75,7 @@ export interface SerfEngine extends SerfPorts {
   readonly eventClock: LamportClock;
   readonly queryClock: LamportClock;
   readonly table: MemberTable;
+  readonly departures: Departures;
   readonly memberLog: MemberLog;
   readonly memberEvents: MemberEventSource;
   readonly intentBuffer: IntentBuffer;
@@ -125,6 +127,7 @@ export function createEngine(
     eventClock,
     queryClock,
     table,
+    departures: new Departures(table, localName),
     memberLog,
     memberEvents: new MemberEventSource(memberLog, onEvent, metrics),
     intentBuffer: new IntentBuffer(memberClock, () => table.size, options.recentIntentTimeoutMs),

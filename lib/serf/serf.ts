@@ -17,6 +17,7 @@ import type { OwnJoin } from "./gossip/push_pull_state.ts";
 import { forceLeave } from "./intents/force_leaver.ts";
 import type { KeyManager } from "./keys/key_manager.ts";
 import type { LamportTime } from "./lamport/lamport_clock.ts";
+import type { Departures } from "./members/departures.ts";
 import type { MemberRecord } from "./members/member_table.ts";
 import { LIVE_SERF_OPTIONS, type SerfOptions, TAGS_TOO_LONG_TEXT } from "./options.ts";
 import { PendingCalls } from "./pending_calls.ts";
@@ -125,6 +126,11 @@ export class Serf {
   /** The peers that were listed in the snapshot at startup. */
   get remembered(): readonly Partner[] {
     return this.#recovery?.remembered ?? [];
+  }
+
+  /** The addresses of the members that left by themselves. */
+  get departures(): Pick<Departures, "at" | "skipped"> {
+    return this.#engine.departures;
   }
 
   /** The members in the snapshot that this node has not heard of since startup. Undefined if there is no snapshot. */

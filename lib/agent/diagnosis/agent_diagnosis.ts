@@ -76,10 +76,15 @@ export async function diagnoseAgent(
     ...diagnosis,
     findings: [
       ...diagnosis.findings,
-      ...separateClusters(agent.config.nodeName, outsiders),
+      ...separateClusters(agent.config.nodeName, outsiders, joinOptionsOf(agent.config)),
       ...versionsDiffer(deployed, diagnosis.findings, defaultFiles),
     ],
   };
+}
+
+function joinOptionsOf({ retryJoin, startJoin, joinCommand }: AgentParts["config"]): string {
+  const options = { retry_join: retryJoin, start_join: startJoin, join_command: joinCommand };
+  return Object.entries(options).filter(([, { length }]) => length > 0).map(([key]) => key).join(" or ");
 }
 
 function hasFailingCopy(serf: Serf): boolean {
@@ -87,8 +92,8 @@ function hasFailingCopy(serf: Serf): boolean {
 }
 
 /**
- * Looks for agents that answer at a `retry_join` address but are not members of this cluster. The requests carry no
- * cluster state, so they never cause a join.
+ * Looks for agents that answer at a `retry_join` address, or at another join address that is skipped because its member
+ * left, but are not members of this cluster. The requests carry no cluster state, so they never cause a join.
  */
 async function findOutsiders(
   { serf, config, reporter, transport }: AgentParts,
@@ -113,7 +118,8 @@ async function findOutsiders(
       }),
     );
   };
-  await waitAtMost(platform.clock, Promise.all(config.retryJoin.map(look)), LOOK_MS);
+  const texts = [...config.retryJoin, ...serf.departures.skipped.map(String)];
+  await waitAtMost(platform.clock, Promise.all(texts.map(look)), LOOK_MS);
   return found.toSorted((a, b) => a.address < b.address ? -1 : 1);
 }
 

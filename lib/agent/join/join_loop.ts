@@ -7,6 +7,7 @@ import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { JoinResult } from "../../memberlist/push_pull/joiner.ts";
+import { addressOf } from "../../memberlist/push_pull/partner.ts";
 import type { RejoinFault } from "../../report/report.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { type AddressChoice, type Contact, sumOf } from "../contact.ts";
@@ -63,7 +64,7 @@ export interface JoinPlan {
 
 /** The member on whose behalf a {@linkcode JoinLoop} runs. */
 export interface JoiningMember {
-  readonly serf: SearchingSerf & Pick<Serf, "state" | "events">;
+  readonly serf: SearchingSerf & Pick<Serf, "state" | "events" | "departures">;
   /** Resolves and joins the given addresses. See `contact()` in contact.ts. */
   contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult>;
   /**
@@ -83,6 +84,8 @@ export interface JoiningMember {
    * names and `join_command`, only one needs to search.
    */
   isInCharge?(): Promise<boolean>;
+  /** Says how the user joins an address by hand. */
+  howToJoin(address: string): string;
   /** Called when a search finds new members at these addresses. */
   onFound?(addresses: readonly string[]): void;
 }
@@ -96,7 +99,8 @@ export interface JoiningMember {
  * - With peers, the loop searches for new members, and skips the addresses of live members. A search uses the DNS
  *   names, the output of `join_command` and any IP addresses that never answered. The delay grows from 5 s to 1 min.
  *
- * In both modes, the loop also tries the members in the snapshot that are still missing (snapshot_search.ts).
+ * In both modes, the loop also tries the members in the snapshot that are still missing (snapshot_search.ts), and skips
+ * the addresses of members that left by themselves (departures.ts).
  *
  * Each source of addresses (a DNS name, `join_command`, the IP address list or the snapshot) is handled independently.
  * A slow source doesn't delay the other sources or the backoff timer. A source is queried again only after its previous
@@ -227,16 +231,39 @@ export class JoinLoop {
     const { addresses, command, whenAlone } = this.#plan;
     // A rejoining member needs the user events it missed.
     const replay = this.#plan.replay || this.#hasHadOthers && this.isAlone && this.#hasCluster;
-    const join = (contacts: readonly Contact[]) => this.#member.contact(contacts, replay);
+    const join = (contacts: readonly Contact[]) => this.#contact(contacts, replay);
     const listed = this.#joinEach("listed", addresses, command, join);
-    const joinOthers = (contacts: readonly Contact[]) => this.#member.contact(contacts, replay, whenAlone);
-    const fallbacks = this.#joinEach("other", others, undefined, joinOthers);
+    const joinOthers = (contacts: readonly Contact[]) => this.#contact(contacts, replay, whenAlone);
+    const wanted = others.filter((one) => typeof one === "string" || this.#mayContact(addressOf(one)));
+    const fallbacks = this.#joinEach("other", wanted, undefined, joinOthers);
     const withFallbacks = Promise.all([listed, fallbacks]).then(sumOf);
     const all = withSnapshot
       ? Promise.all([withFallbacks, this.#searchSnapshot()]).then(sumOf)
       : withFallbacks;
     this.#member.onAttempt(listed, withFallbacks, all);
     return all;
+  }
+
+  #contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult> {
+    return this.#member.contact(contacts, replay, {
+      isWanted: (address) => this.#mayContact(address) && (choice?.isWanted(address) ?? true),
+      onContacted: (address) => choice?.onContacted?.(address),
+    });
+  }
+
+  /** False for the address of a member that left. Logs that once. */
+  #mayContact(address: Address): boolean {
+    const departure = this.#member.serf.departures.at(address);
+    if (departure === undefined) return true;
+    if (departure.skipped === undefined && !this.#isStopped) {
+      this.#logger.log(
+        LogLevel.info,
+        `agent: Not retrying ${address}, because ${departure.name} left the cluster. ` +
+          `If that host doesn't come back by itself, ${this.#member.howToJoin(String(address))}`,
+      );
+    }
+    departure.skipped = address;
+    return false;
   }
 
   #searchSnapshot(): Promise<JoinResult> {
@@ -264,7 +291,7 @@ export class JoinLoop {
     const joined: Address[] = [];
     // Always set `replay` if we are already in a cluster. Otherwise, the join would make us discard user events that
     // are still in transit.
-    const result = await this.#member.contact(contacts, this.#plan.replay || this.#hasCluster, {
+    const result = await this.#contact(contacts, this.#plan.replay || this.#hasCluster, {
       isWanted: (address) => isOutsider(address) && !this.#answered.has(String(address)),
       onContacted: (address) => joined.push(address),
     });

@@ -7,6 +7,7 @@ import { chooseBind, choosePrivate, isWildcard } from "../../agent/config/addres
 import { type JoiningMember, JoinLoop, type JoinPlan } from "../../agent/join/join_loop.ts";
 import { knownPeers } from "../../agent/join/known_peers.ts";
 import { SharedSearch } from "../../agent/join/shared_search.ts";
+import { shellCommand } from "../../base/shell_command.ts";
 import type { AgentProcess } from "../listeners.ts";
 import { JoinCommand } from "./join_command.ts";
 import { RetryJoin } from "./retry_join.ts";
@@ -71,6 +72,7 @@ export class AgentJoins {
     const { agent, config, platform } = this.#process;
     const { serf, reporter } = agent;
     const retry = this.#retry;
+    const clusterFlag = config.cluster && ` -cluster=${config.cluster}`;
     const search = new SharedSearch(serf, config, platform.random);
     return {
       serf,
@@ -82,6 +84,7 @@ export class AgentJoins {
         retry?.onAttempt(listed);
         void withFallbacks.then(({ failures }) => reporter.onAddressesFailed(failures));
       },
+      howToJoin: (address) => `run: ${shellCommand(`serf join${clusterFlag}`, { name: address })}`,
       isInCharge: () => search.isInCharge(),
       onFound: (addresses) => reporter.onJoin(addresses, ""),
     };

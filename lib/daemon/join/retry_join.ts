@@ -80,6 +80,7 @@ export class RetryJoin {
 }
 
 function orThrow(result: JoinResult): JoinResult {
-  if (result.contacted === 0) throw new JoinError(result.failures);
-  return result;
+  if (result.contacted > 0) return result;
+  if (result.failures.length === 0) throw new Error("every address belongs to a member that left");
+  throw new JoinError(result.failures);
 }

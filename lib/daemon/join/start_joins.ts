@@ -34,7 +34,8 @@ interface Seed {
  * have two limits:
  * - An IP address is joined only if the member that was there answers. A host name accepts any agent, because the
  *   operator keeps host names up to date.
- * - Without a key or label, the address of a member that left is skipped until the member returns by itself.
+ * - Without a key or label, the address of a member that was forced out is skipped until the member returns by itself.
+ *   The join loop skips a member that left by itself in any case.
  */
 export class StartJoins implements Fallbacks {
   readonly #agent: Agent;
@@ -95,8 +96,9 @@ export class StartJoins implements Fallbacks {
     // No member advertises a forwarded port, a load balancer or a second interface, so any member could be behind it.
     const { serf } = this.#agent;
     const guesses: MemberRecord[] = [];
-    const isCandidate = ({ name, status }: MemberRecord) =>
-      name !== serf.localMember().name && (serf.memberlist.hasKeyOrLabel || status !== MemberStatus.left);
+    const isCandidate = ({ name, status, address }: MemberRecord) =>
+      name !== serf.localMember().name &&
+      (status !== MemberStatus.left || serf.memberlist.hasKeyOrLabel && !serf.departures.at(address));
     sampleInto([...serf.members()], GUESSES_MAX, this.#random, isCandidate, guesses);
     return guesses.map(({ name }) => name);
   }
@@ -104,13 +106,13 @@ export class StartJoins implements Fallbacks {
   /** Returns true if the member's address may be retried. Otherwise, logs the reason once. */
   #admit(member: Sighting): boolean {
     const { serf, logger } = this.#agent;
-    if (!member.hasLeft || serf.memberlist.hasKeyOrLabel) return true;
+    if (!member.hasLeft || serf.memberlist.hasKeyOrLabel || serf.departures.at(member.address)) return true;
     if (this.#logged.has(member)) return false;
     this.#logged.add(member);
     logger.log(
       LogLevel.info,
-      `agent: Not retrying ${member.address} from start_join (-join), because ${member.name} left the cluster. ` +
-        "To keep trying an address after its member leaves, use retry_join (-retry-join)",
+      `agent: Not retrying ${member.address} from start_join (-join), because ${member.name} was removed from the cluster. ` +
+        "To keep trying such an address, use retry_join (-retry-join)",
     );
     return false;
   }

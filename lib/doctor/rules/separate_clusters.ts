@@ -1,4 +1,4 @@
-/** Reports agents that respond at a `retry_join` address but are not members of this cluster. */
+/** Reports agents that respond at a join address but are not members of this cluster. */
 import { shellCommand } from "../../base/shell_command.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";
@@ -12,8 +12,11 @@ export interface Outsider {
   readonly report: Pick<AgentReport, "name" | "aliveCount"> | undefined;
 }
 
-/** @param self the name of the agent whose `retry_join` has the addresses. */
-export function separateClusters(self: string, outsiders: readonly Outsider[]): Finding[] {
+/**
+ * @param self the name of the agent that has the join addresses.
+ * @param options the options that can have supplied them.
+ */
+export function separateClusters(self: string, outsiders: readonly Outsider[], options = "retry_join"): Finding[] {
   const addresses = outsiders.map(({ address }) => address);
   const [first] = addresses;
   if (first === undefined) return [];
@@ -23,7 +26,7 @@ export function separateClusters(self: string, outsiders: readonly Outsider[]): 
   return [{
     code: "clusters-separate",
     severity: "warning",
-    text: `${who} at ${listNames(addresses)}, listed in retry_join on ${self}.`,
+    text: `${who} at ${listNames(addresses)}, listed in ${options} on ${self}.`,
     evidence: outsiders.slice(0, 8).map(({ address, report }) => {
       if (report === undefined) return `The agent at ${address} does not report its name.`;
       const company = report.aliveCount > 1 ? `in a cluster of ${report.aliveCount}` : "alone";
@@ -31,7 +34,7 @@ export function separateClusters(self: string, outsiders: readonly Outsider[]): 
     }),
     advice: advise`If they belong together, run \`${
       shellCommand("serf join", { name: first })
-    }\`. If not, correct retry_join.`,
+    }\`. If not, correct ${options}.`,
     members: addresses,
   }];
 }

@@ -266,7 +266,7 @@ export class PushPull {
   *#mergeReply(remote: PushPullMessage, join: boolean, from: Address): Steps {
     const { local } = this.#engine;
     const { incarnation } = local;
-    yield* this.#merge(remote, join, from);
+    yield* this.#merge(remote, join, from, from);
     // If the peer had wrong information about this node, send the peer an `alive` message directly. The merge already
     // queued one for gossip, but this node may still consider the peer dead, and dead peers receive no gossip.
     const hasRefuted = local.incarnation > incarnation && local.status === NodeStatus.alive;
@@ -274,13 +274,13 @@ export class PushPull {
     yield* this.review.onReply(remote);
   }
 
-  *#merge(remote: PushPullMessage, join: boolean, from: Address): Steps {
+  *#merge(remote: PushPullMessage, join: boolean, from: Address, dialed?: Address): Steps {
     const { counters, delegate } = this.#engine;
     yield* remote.visitNodes((node) => this.#membership.mergeNode(node, from));
     counters.pushPulls++;
     this.isNew = false;
     try {
-      if (remote.userState.length > 0) yield* delegate.states.merge(remote.userState, join);
+      if (remote.userState.length > 0) yield* delegate.states.merge(remote.userState, join, dialed);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       counters.malformed++;

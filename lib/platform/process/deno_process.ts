@@ -4,6 +4,7 @@ import { encodeText } from "../../base/byte_text.ts";
 import { attempt } from "../../base/attempt.ts";
 import { startFailureText } from "../go_errors.ts";
 import type { ScriptOptions, ScriptResult } from "../platform.ts";
+import { deliveryOf, type InputDelivery } from "./input_delivery.ts";
 import { restoreOpenFiles } from "./open_files.ts";
 import { endProcessGroup } from "./process_group.ts";
 import { ScriptInput, ScriptOutput } from "./script_pipes.ts";
@@ -21,6 +22,8 @@ const FORGET_SERVICE_MANAGER = "unset NOTIFY_SOCKET WATCHDOG_USEC WATCHDOG_PID; 
 const RUN_SCRIPT = `exec ${SHELL} -c "$1"`;
 /** Sends standard output and standard error to one pipe, which keeps their order. */
 const JOIN_OUTPUTS = "exec 2>&1; ";
+/** Runs the script in this variable, which it doesn't pass on. */
+const UNLISTED = { variable: "SERF_SCRIPT", script: 'eval "unset SERF_SCRIPT; $SERF_SCRIPT"' };
 
 /**
  * Runs a script in a shell. The shell has its own session and process group, so Ctrl+C at the agent's terminal does not
@@ -31,11 +34,24 @@ const JOIN_OUTPUTS = "exec 2>&1; ";
  * @throws {Error} with Go's text, when the shell cannot be started: `fork/exec /bin/sh: no such file or directory`.
  */
 export async function runScript(script: string, options: ScriptOptions): Promise<ScriptResult> {
-  const { onOutput, onErrorOutput } = options;
+  const delivery = deliveryOf(options.input);
+  try {
+    return await run(script, options, delivery);
+  } finally {
+    delivery.dispose();
+  }
+}
+
+async function run(script: string, options: ScriptOptions, delivery: InputDelivery): Promise<ScriptResult> {
+  const { env, onOutput, onErrorOutput } = options;
   const hasErrorPipe = onErrorOutput !== undefined || Deno.build.os === "windows";
-  const child = start(script, options.env, hasErrorPipe);
+  const child = options.isUnlisted && Deno.build.os !== "windows"
+    ? start(UNLISTED.script, { ...env, [UNLISTED.variable]: script }, hasErrorPipe, delivery.prelude)
+    : start(script, env, hasErrorPipe, delivery.prelude);
   options.onStart?.(child.pid);
-  const input = new ScriptInput(child.stdin, options.input);
+  const input = new ScriptInput(child.stdin, delivery.piped);
+  if (delivery.isGated) void input.written.then(options.onReleased);
+  else options.onReleased?.();
   const output = new ScriptOutput(script, [
     [child.stdout, onOutput],
     ...hasErrorPipe ? [[child.stderr, onErrorOutput ?? onOutput] as const] : [],
@@ -62,6 +78,7 @@ function start(
   script: string,
   env: Readonly<Record<string, string>>,
   hasErrorPipe: boolean,
+  prelude: string,
 ): Deno.ChildProcess {
   if (Object.values(env).some((value) => value.includes("\0"))) {
     throw new Error("exec: environment variable contains NUL");
@@ -75,7 +92,7 @@ function start(
       return new Deno.Command("cmd", { ...common, ...shell, env: { ...env }, stderr: "piped" }).spawn();
     }
     const { plain, exports } = splitEnvironment(env);
-    const run = hasErrorPipe ? RUN_SCRIPT : JOIN_OUTPUTS + RUN_SCRIPT;
+    const run = prelude + (hasErrorPipe ? RUN_SCRIPT : JOIN_OUTPUTS + RUN_SCRIPT);
     const args = ["-c", restoreOpenFiles() + FORGET_SERVICE_MANAGER + exports + run, "sh", script];
     const stderr = hasErrorPipe ? "piped" : "null";
     return new Deno.Command(SHELL, { ...common, args, env: plain, stderr, detached: true }).spawn();

@@ -7,6 +7,7 @@ import { printableLine } from "../../base/printable.ts";
 import { signalAlarm } from "../alarms.ts";
 import type { Ui } from "../platform.ts";
 import { keepIgnoredSignals } from "./ignored_signals.ts";
+import { finishInputs } from "./pending_inputs.ts";
 import { exitOnFatalSignals } from "./pid_one.ts";
 
 /** Short commands exit within this time, and the threads that wrote the first output are still alive when it is up. */
@@ -42,6 +43,7 @@ export function runProgram(ui: Ui, command: (args: readonly string[]) => Promise
   });
   signalAlarm(async () => (await import("./spare_threads.ts")).keepThreads(), LONG_RUN_MS);
   command(Deno.args).then(async (code) => {
+    await finishInputs();
     await ui.flush();
     Deno.exit(ui.exitCode(code));
   }).catch(die);

@@ -1,6 +1,7 @@
 /** Writes to a script's standard input and reads its output. */
 import { systemErrorText } from "../go_errors.ts";
 import { pause, within } from "../waiting.ts";
+import { trackInput } from "./pending_inputs.ts";
 
 /** The capacity of a pipe. Many scripts do not read their input. That is not an error if the input fits into the pipe. */
 const PIPE_BYTES = 65_536;
@@ -21,6 +22,12 @@ export class ScriptInput {
       .then(() => undefined, (error: unknown) => {
         return bytes.length <= PIPE_BYTES ? undefined : `write |1: ${systemErrorText(error)}`;
       });
+    trackInput(this.#outcome);
+  }
+
+  /** Resolves when the write has ended or failed. */
+  get written(): Promise<unknown> {
+    return this.#outcome;
   }
 
   /** Returns Go's error text if the input could not be written, else undefined. Call it when the script has ended. */

@@ -27,6 +27,8 @@ const COMPARED_MAX = 256;
  * the rate limit.
  */
 const PLAIN_MAX = 4096;
+/** An event that was sent straight to this node is younger than this. */
+const LATE_MS = 100;
 /** The maximum number of entries in {@linkcode Delivery.copies}. */
 export const COPIES_MAX = 8192;
 
@@ -37,6 +39,8 @@ export class Delivery {
    * entries.
    */
   readonly copies = new Map<string, true>();
+  /** The delivered events that did not arrive promptly. */
+  readonly late = new WeakSet<UserEvent>();
   /** Called when an event is taken from its log, just before it is delivered. */
   onTaken: (log: SenderLog, number: number) => void = () => {};
   /** Called after an entry is added to or removed from {@linkcode copies}. */
@@ -143,10 +147,11 @@ export class Delivery {
     this.#engine.deliver({ ...event, isOutdated: !this.#newest.onDelivered(name, id) });
   }
 
-  #deliverLogged(log: SenderLog, { number, message }: LoggedEvent): void {
+  #deliverLogged(log: SenderLog, { number, message, atMs }: LoggedEvent): void {
     const { lTime, name, payload, coalesce, id } = decodeUserEvent(message, 1, message.length);
     const isOutdated = coalesce && !this.#newest.onDelivered(name, id!);
     const event: UserEvent = { type: "user", lTime, name, payload, coalesce, id: id!, isOutdated };
+    if (this.#engine.clock.nowMs() - atMs > LATE_MS) this.late.add(event);
     log.take();
     this.onTaken(log, number);
     if (this.copies.size > 0 && this.copies.delete(contentKey(event))) this.onCopy(contentKey(event));

@@ -15,7 +15,7 @@ import { WireError } from "../../base/errors.ts";
 import { once } from "../../base/once.ts";
 import { LogLevel } from "../../base/ports.ts";
 import type { SerfEngine } from "../engine.ts";
-import type { SerfEvent } from "../events.ts";
+import type { SerfEvent, UserEvent } from "../events.ts";
 import type { EventNumber } from "../events/event_messages.ts";
 import type { LogState, PushPullState } from "../gossip/push_pull_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
@@ -45,6 +45,7 @@ export type EventReports = Pick<
   | "newestDelivered"
   | "missed"
   | "senderOf"
+  | "mayBeMissed"
   | "sentByRoute"
   | "sizes"
   | "journal"
@@ -59,6 +60,9 @@ const SKIP_TEXTS = {
     "Skipping user events sent before startup, because the snapshot does not record which ones were handled",
 } as const;
 export type SkipCause = keyof typeof SKIP_TEXTS;
+
+/** Missed events without a send time arrive within this time after a join, including the wait for coalescing. */
+const RETURN_MS = 10_000;
 
 export class EventLog {
   readonly intake: EventIntake;
@@ -82,6 +86,8 @@ export class EventLog {
   #remembered = (): ReadonlySet<string> | undefined => undefined;
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
+  /** When a member last joined or returned, possibly this node. */
+  #joinedMs = -Infinity;
 
   constructor(engine: SerfEngine) {
     const parts = createLogParts(engine, {
@@ -208,6 +214,11 @@ export class EventLog {
     return log === undefined ? "" : this.#parts.peers.senderOf(log);
   }
 
+  /** True if the other members may have listed this node as gone when they got this delivered event. */
+  mayBeMissed(event: UserEvent): boolean {
+    return this.#parts.delivery.late.has(event) || this.#engine.clock.nowMs() - this.#joinedMs < RETURN_MS;
+  }
+
   /**
    * Encodes a summary of this node's logs, to be attached to a ping ack. The result is valid until the next call.
    * @param isWhole true to get the longer form used in a push/pull.
@@ -304,6 +315,7 @@ export class EventLog {
     const { table, localName } = this.#engine;
     const { floor, store, fetcher, groups } = this.#parts;
     groups.onJoin(name);
+    this.#joinedMs = this.#engine.clock.nowMs();
     const isNew = name !== localName && table.get(name)?.goneMs === 0;
     if (isNew && !this.#remembered()?.has(name)) floor.onNewMember();
     // Retry fetching any missing events, because the member that just joined may have them.

@@ -1,4 +1,5 @@
 /** Serf's part of a push/pull: encodes the local state and merges a peer's state. See protocol.md D.8. */
+import type { Address } from "../../base/address.ts";
 import { WireError } from "../../base/errors.ts";
 import type { Steps } from "../../base/sliced_work.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
@@ -92,9 +93,10 @@ export class StateExchange {
    * Incrementally merges the state that a peer sent in a push/pull.
    * @param bytes the message, starting with Serf's type byte. Do not modify it until the merge finishes.
    * @param join true if the push/pull is part of a join.
+   * @param dialed the address that this node connected to. Undefined if the peer connected.
    * @throws {WireError} if the state is malformed, in which case nothing is merged.
    */
-  *merge(bytes: Uint8Array, join: boolean): Steps {
+  *merge(bytes: Uint8Array, join: boolean, dialed?: Address): Steps {
     checkPrefix(bytes);
     const { localName } = this.#engine;
     let isListed = false;
@@ -108,6 +110,7 @@ export class StateExchange {
     const ownJoin = OWN_JOINS.find((kind) => join && this.#joins[kind] > 0);
     this.#events.onPushPull(state, isListed, ownJoin ?? "none");
     yield* this.#mergeIntents(state);
+    if (join && dialed !== undefined) this.#engine.departures.onAnswered(dialed, state.log?.name);
     yield* this.#mergeEvents(state);
   }
 

@@ -20,6 +20,7 @@ export class NodeEvents {
   /** Handles a node that is now alive: either a new member or a returning one. */
   onJoin(node: NodeState): void {
     const { clock, table, intentBuffer, memberEvents } = this.#engine;
+    this.#engine.departures.onAlive(node);
     const known = table.get(node.name);
     if (known !== undefined) {
       if (known.status === MemberStatus.left) table.note(known, { returnIncarnation: node.incarnation });
@@ -35,6 +36,7 @@ export class NodeEvents {
   onLeave({ name, status, reason }: NodeState): void {
     const member = this.#engine.table.get(name);
     if (member === undefined) return;
+    this.#engine.departures.onGone(member, status === NodeStatus.left);
     applyNews(this.#engine, member, status === NodeStatus.left ? "nodeLeft" : "nodeDead", reason);
   }
 
@@ -56,6 +58,7 @@ export class NodeEvents {
     const member = table.get(node.name);
     if (member === undefined) return this.onJoin(node);
     const updated = table.refresh(member, node);
+    if (!member.address.equals(updated.address)) this.#engine.departures.onAlive(node);
     // Member events do not include the extension level or service state, so skip the event if nothing else changed.
     const hasChangedRest = updated.isExtended !== member.isExtended || !bytesEqual(member.meta, updated.meta);
     const isHidden = hasChangedRest && hasSameTags(member.meta, updated.meta) &&

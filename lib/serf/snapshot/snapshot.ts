@@ -138,7 +138,9 @@ export class Snapshot {
   }
 
   onMemberEvent(event: MemberEvent): void {
-    if (this.#hasLeft || this.#isStopped) return;
+    // A member that joins during the leave sees it, and will wait for this node to come back by itself.
+    const isWayBack = event.type === "member-join" && this.#engine.options.rejoinAfterLeave;
+    if (this.#hasLeft && !isWayBack || this.#isStopped) return;
     const { alive, failed, ownNames } = this.#state;
     const isNew = alive.size === 0;
     for (const { name, ip, port } of event.members) {

@@ -283,6 +283,7 @@ export class FakePlatform implements Platform {
 
   runScript(text: string, options: ScriptOptions): Promise<ScriptResult> {
     if (this.shellFault !== undefined) return Promise.reject(this.shellFault);
+    options.onReleased?.();
     const { promise, resolve } = Promise.withResolvers<ScriptResult>();
     const script = {
       text,

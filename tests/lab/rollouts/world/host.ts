@@ -280,6 +280,7 @@ export class Host implements Computer {
   }
 
   runScript(script: string, options: ScriptOptions): Promise<ScriptResult> {
+    options.onReleased?.();
     return this.#scripts.run(script, options);
   }
 

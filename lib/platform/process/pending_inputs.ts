@@ -1,0 +1,17 @@
+/** Lets the program finish writing to its scripts before it exits. A script that gets no input doesn't start. */
+import { within } from "../waiting.ts";
+
+/** A write that fits into the pipe ends at once. A longer one ends only if the script reads. */
+const WAIT_MS_MAX = 200;
+
+const pending = new Set<Promise<unknown>>();
+
+/** @param write never rejects. */
+export function trackInput(write: Promise<unknown>): void {
+  pending.add(write);
+  void write.then(() => pending.delete(write));
+}
+
+export async function finishInputs(): Promise<void> {
+  if (pending.size > 0) await within(WAIT_MS_MAX, Promise.all(pending), []);
+}
