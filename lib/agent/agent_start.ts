@@ -20,7 +20,7 @@ import { type DeployFiles, type MemberFiles, withMemberFiles } from "./member_fi
 import { HostIdentity } from "./host_identity.ts";
 import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
 import { createKeyring } from "./gossip_keys.ts";
-import { RotatedKeys } from "./rotated_keys.ts";
+import { removeRotatedKeys, RotatedKeys } from "./rotated_keys.ts";
 import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts";
 import { readTagsFile } from "./tags_file.ts";
 import { ExtraFile } from "../support/extra_file.ts";
@@ -79,6 +79,7 @@ export async function startSerf(
         await tags.restore(checks);
         const recordStorage = await files.openRecords(isFromImage);
         await makePrivate(privateFiles(tagsConfig), platform.files, logger);
+        await removeRotatedKeys(tagsConfig, platform.files);
         const rotatedKeys = config.encryptKey &&
           new RotatedKeys(config.encryptKey, tagsConfig.snapshotPath, platform, disk, logger);
         const keyring = await createKeyring(await rotatedKeys?.restore() ?? keys);

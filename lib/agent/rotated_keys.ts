@@ -14,6 +14,7 @@ import type { Files, Platform } from "../platform/platform.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import { decodeJson } from "../wire/json.ts";
 import { CIPHER_OVERHEAD_BYTES } from "../wire/packet_cipher.ts";
+import type { AgentConfig } from "./config/agent_config.ts";
 import { createKeyring } from "./gossip_keys.ts";
 import { writeJsonFile } from "./json_file.ts";
 
@@ -28,6 +29,16 @@ export async function keysAtStart(
 ): Promise<Uint8Array[]> {
   const text = snapshotPath === "" ? undefined : attempt(() => files.readText(pathOf(snapshotPath)));
   return (text === undefined ? undefined : await decrypt(text, configured)) ?? [configured];
+}
+
+/** For an agent that has moved to a keyring file. The retired key would still unlock the file. */
+export async function removeRotatedKeys(
+  { snapshotPath, keyringFile }: AgentConfig,
+  files: Files,
+): Promise<void> {
+  if (snapshotPath === "" || keyringFile === "") return;
+  const path = pathOf(snapshotPath);
+  if (files.absolutePath(keyringFile) !== files.absolutePath(path)) await files.remove(path);
 }
 
 function pathOf(snapshotPath: string): string {

@@ -8,19 +8,23 @@ const JOIN_SECRET = /serf\d+:Wy/;
 /** At least 16 bytes in base64, alone or as the first key of a keyring. */
 const BASE64 = /^[\s["']*([A-Za-z0-9+/]{22,}=*)(?:["'].*|\s*)$/s;
 /** Has a directory, an extension or an unexpanded variable, or is a short name. */
-const ORDINARY_PATH = /[/\\]|\.\w{1,8}$|^[$%]|^[a-z._-]{0,20}$|^.{0,5}$/s;
+const ORDINARY_PATH = /[/\\]|\.\w{1,8}$|^(?:\$\{?|%)[A-Z_]{2}|^[a-z]{0,20}(?:[._-][a-z]{1,20})*$|^.{0,5}$/s;
+/** Characters that are common in passwords, but not in paths. */
+const PASSWORD_SIGNS = /[!#&^|;<>]/;
 /** Consul's cloud auto-join, such as `provider=aws tag_key=serf`, which can include credentials. */
-const AUTO_JOIN = /(?:^|\s)(provider=[\w"-]+)(?:\s|$)/;
+const AUTO_JOIN = /(?:^|[\s"'])(provider=[\w"-]+)(?:[\s']|$)/;
 
-/** A path can consist of the characters of base64, but has no padding and few capitals. */
-function isEncodedSecret(text: string): boolean {
-  const encoded = BASE64.exec(text)?.[1] ?? "";
-  return JOIN_SECRET.test(text) || encoded.endsWith("=") || (encoded.match(/[A-Z]/g)?.length ?? 0) >= 5;
+/** True if text that names no file looks like an encryption key, a keyring or a join secret. */
+export function looksLikeKey(path: string): boolean {
+  const encoded = BASE64.exec(path)?.[1] ?? "";
+  // A path can consist of the characters of base64, but it has no padding, and few capitals and digits.
+  const isRandom = encoded.replace(/[^A-Z0-9]/g, "").length > encoded.length / 4;
+  return JOIN_SECRET.test(path) || encoded.endsWith("=") || isRandom;
 }
 
-/** True if text that names no file looks more like a key, token or password than like a path. */
-export function looksLikeSecret(path: string): boolean {
-  return isEncodedSecret(path) || !ORDINARY_PATH.test(path);
+/** True if text that names no file looks more like a token or a password than like a path. */
+export function looksLikeToken(path: string): boolean {
+  return looksLikeKey(path) || PASSWORD_SIGNS.test(path) || !ORDINARY_PATH.test(path);
 }
 
 /** Explains a join address that {@linkcode withoutSecret} masks. Undefined for any other address. */
@@ -44,5 +48,5 @@ export function withoutSecret(address: string): string {
   if (provider !== undefined) return `${provider} ${HIDDEN}`;
   // A host name can look like a key without padding.
   const isSecret = JOIN_SECRET.test(address) || BASE64.test(address) && /[=+]/.test(address);
-  return isSecret ? HIDDEN : address.replace(/(?<=:\/\/)[^/@]*@/, `${HIDDEN}@`);
+  return isSecret ? HIDDEN : address.replace(/(?<=:\/\/)[^/@]*@|^[^/@]*:[^/@]*@/, `${HIDDEN}@`);
 }

@@ -82,7 +82,13 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
   async command({ target }, platform, abort) {
     const output = new OutputTail(OUTPUT_BYTES_MAX);
     const onOutput = (chunk: Uint8Array) => output.write(chunk);
-    const { failure } = await platform.runScript(target, { env: {}, input: NO_BYTES, onOutput, abort, isUnlisted: true });
+    const { failure } = await platform.runScript(target, {
+      env: {},
+      input: NO_BYTES,
+      onOutput,
+      abort,
+      isUnlisted: true,
+    });
     return failure === undefined ? "" : explainFailure(failure, output.bytes(), target);
   },
 

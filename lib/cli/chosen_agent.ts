@@ -1,10 +1,9 @@
 /** Determines which agent a command connects to, based on flags and environment variables. See interfaces.md 1.4. */
 import { configDirectory, DEFAULT_RPC_ADDRESS } from "../access/clusters.ts";
-import { issuerAddress } from "../access/token_files.ts";
 import {
+  agentAt,
   agentOfCluster,
   agentOfInheritedCluster,
-  clusterAt,
   ClusterError,
   clusterOfVariables,
   type LocalAgent,
@@ -32,11 +31,7 @@ export function chosenAgent(context: CommandContext): LocalAgent {
   const agentOf = flags.text("cluster") === undefined ? agentOfInheritedCluster : agentOfCluster;
   if (cluster !== undefined) return orCommandFailure(() => agentOf(cluster, platform));
   const address = flags.text("rpc-addr") ?? (platform.env("SERF_RPC_ADDR") || DEFAULT_RPC_ADDRESS);
-  // A script inherits its own agent's `SERF_TOKEN_DIR`, but may be connecting to another agent by address. Look up the
-  // cluster that owns the address.
-  const isScript = !!(platform.env("SERF_CLUSTER") || platform.env("SERF_EVENT"));
-  const owner = isScript && issuerAddress(platform) !== address ? clusterAt(address, platform) : undefined;
-  return owner === undefined ? { address, host: platform } : agentOfCluster(owner, platform);
+  return agentAt(address, platform);
 }
 
 /** The name of the selected cluster; undefined if the agent is selected by address. @throws {CommandFailure} */

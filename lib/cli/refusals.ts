@@ -21,6 +21,7 @@ const INNER_PROTECTION = /\s--?(keyring-file|token-dir)[=\s]/;
 /** A filter of `serf query`. Not `-tag=v1.2`, which may be meant for a handler. */
 const FILTER = String.raw`[-\u2010-\u2015\u2212]{1,2}(?:(tag)(?:=| +)[^=\s]+=|(node)(?:=| +))\S*\s*`;
 const ONLY_FILTERS = new RegExp(`^${FILTER}(?:(?<=\\s)${FILTER})*$`);
+const FIRST_FILTER = new RegExp(`^${FILTER}`);
 
 const UNQUOTE = "Move it out of the quotes. In a systemd unit, write $OPTIONS instead of ${OPTIONS}";
 
@@ -45,8 +46,8 @@ export function refuseEmptyTokenDirectory(flags: ParsedFlags): string | undefine
 }
 
 /** Returns `tag` or `node` if the payload consists of filters, so that the command would reach every member. */
-function filterAsPayload({ hasDoubleDash, rest }: ParsedFlags): string | undefined {
-  const match = hasDoubleDash ? null : ONLY_FILTERS.exec(rest[1] ?? "");
+function filterAsPayload({ hasDoubleDash, rest }: ParsedFlags, pattern = ONLY_FILTERS): string | undefined {
+  const match = hasDoubleDash ? null : pattern.exec(rest[1] ?? "");
   return match?.[1] ?? match?.[2];
 }
 
@@ -55,6 +56,14 @@ export function refuseEventFilter(flags: ParsedFlags): string | undefined {
   return filter &&
     `An event goes to every member, and '-${filter}' would be its payload. To select members, use ` +
       `'serf query -${filter}=... NAME' or 'serf rollout'. If it is the payload, put -- before it`;
+}
+
+/** A payload that only begins like a filter may be meant for a handler, so it is sent. */
+export function eventFilterWarning(flags: ParsedFlags): string | undefined {
+  const filter = filterAsPayload(flags, FIRST_FILTER);
+  return filter &&
+    `'-${filter}' was read as the payload, and the event goes to every member. To select members, ` +
+      "use 'serf query' or 'serf rollout'";
 }
 
 export function refuseLateFilter(flags: ParsedFlags): string | undefined {

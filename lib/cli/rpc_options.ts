@@ -10,7 +10,7 @@ import {
   tokenDirectory,
   type TokenHost,
 } from "../access/token_files.ts";
-import { looksLikeSecret } from "../base/misplaced_secret.ts";
+import { looksLikeToken } from "../base/misplaced_secret.ts";
 import { sleep } from "../support/timing.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
@@ -91,7 +91,7 @@ function tokenFromFile(platform: ClientPlatform): string | undefined {
   try {
     return readSecretFile(path, platform.files);
   } catch (error) {
-    if (looksLikeSecret(path) && attempt(() => platform.files.stat(path)) === undefined) {
+    if (looksLikeToken(path) && attempt(() => platform.files.stat(path)) === undefined) {
       throw new CommandFailure(
         "SERF_RPC_AUTH_FILE is not the path of a file, and looks like a token. Put the token in SERF_RPC_AUTH",
       );

@@ -4,7 +4,7 @@ import { readConfigPaths } from "../agent/config/config_file.ts";
 import { type ConfigLayer, mergeLayers } from "../agent/config/config_layer.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
-import { looksLikeSecret } from "../base/misplaced_secret.ts";
+import { looksLikeToken } from "../base/misplaced_secret.ts";
 import { agentArguments, UnclearUnit } from "../daemon/validate/unit_command.ts";
 import type { Files, Platform } from "../platform/platform.ts";
 import { harmfulMistake } from "./argument_check.ts";
@@ -29,7 +29,7 @@ export async function unitCommandLine(fallback: readonly string[], platform: Pla
     );
     // `ExecStartPre` may create a file, or it may be a credential, or be in the unit's private /tmp.
     const absent = requiredFiles(commandLine, platform.files).find((path) =>
-      !looksLikeSecret(path) && attempt(() => platform.files.stat(path) === undefined)
+      !looksLikeToken(path) && attempt(() => platform.files.stat(path) === undefined)
     );
     if (absent !== undefined) throw new UnclearUnit(`${absent} does not exist at the moment`);
     return commandLine;

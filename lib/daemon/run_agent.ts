@@ -89,7 +89,8 @@ async function startAndRun(
     say("Starting Serf agent...");
     const tokens = await openTokens(config, platform);
     const variables = { ...await clusterVariables(config, platform), ...tokens?.scriptVariables };
-    const agent = await Agent.create(config, withScriptVariables(platform, variables), logger);
+    const forScripts = withScriptVariables(platform, variables);
+    const agent = await Agent.create(config, tokens?.delayScripts(forScripts) ?? forScripts, logger);
     const service = await ServiceManager.open(platform, logger);
     return await serve(
       { commandLine, settings, config, agent, logger, output, platform, say, service, tokens },

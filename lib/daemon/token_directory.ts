@@ -20,6 +20,8 @@ import { waitAtMost } from "../support/timing.ts";
 
 /** A stalled disk must not delay the agent's exit. Any tokens left behind are no longer valid. */
 const REMOVAL_MS_MAX = 2_000;
+/** A slow startup must not make a health check time out. */
+const PUBLISH_MS_MAX = 500;
 const TOKEN_BYTES = 32;
 const TOKEN_TEXT = new RegExp(`^${TOKEN_PREFIX}\\S*$`);
 const ADDRESS_TEXT = /^(?:unix:.+|\S*:\d+)$/;
@@ -29,6 +31,7 @@ export class TokenDirectory {
   readonly #path: string;
   readonly #platform: Platform;
   readonly #tokens: readonly (AccessToken & { readonly mode: number })[];
+  readonly #published = Promise.withResolvers<void>();
   #isPublished = false;
 
   /** Creates the directory if necessary, and makes the agent accept the new tokens. @throws {ConfigError} */
@@ -78,6 +81,18 @@ export class TokenDirectory {
       ]);
     });
     this.#isPublished = true;
+    this.#published.resolve();
+  }
+
+  /** Returns a platform whose scripts wait for the files, because the first health checks start before they exist. */
+  delayScripts(platform: Platform): Platform {
+    return {
+      ...platform,
+      runScript: async (script, options) => {
+        if (!this.#isPublished) await waitAtMost(platform.clock, this.#published.promise, PUBLISH_MS_MAX);
+        return await platform.runScript(script, options);
+      },
+    };
   }
 
   /** Call this before releasing the RPC address. After that, the files may belong to the next agent. */

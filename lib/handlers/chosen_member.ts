@@ -59,8 +59,15 @@ export function localShare(
 }
 
 /** Returns the other members in the order in which they would be chosen if the local node were gone. */
-export function substitutesFor(event: UserEvent, tags: ReadonlyMap<string, string>, cluster: ClusterView): string[] {
-  const ranked = otherCandidates(tags, cluster).map(({ name }) => ({ name, hash: hashOf(textOf(event), name) }));
+export function substitutesFor(
+  event: UserEvent,
+  tags: ReadonlyMap<string, string>,
+  cluster: ClusterView,
+): string[] {
+  const ranked = otherCandidates(tags, cluster).map(({ name }) => ({
+    name,
+    hash: hashOf(textOf(event), name),
+  }));
   return ranked.sort((a, b) => a.hash < b.hash ? -1 : 1).map(({ name }) => name);
 }
 

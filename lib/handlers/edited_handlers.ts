@@ -1,4 +1,6 @@
-/** Recognizes a handler whose command was edited, so that it inherits the events that are queued for the old command. */
+/**
+ * Recognizes a handler whose command was edited, so that it inherits the events that are queued for the old command.
+ */
 import { listOf, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import { acceptsEvent, parseEventFilter } from "./event_filter.ts";
@@ -57,7 +59,10 @@ function scopeOf({ events, tags }: HandlerOutline): string {
   return JSON.stringify([events, tags]);
 }
 
-function missingFrom(others: readonly HandlerOutline[], handlers: readonly HandlerOutline[]): HandlerOutline[] {
+function missingFrom(
+  others: readonly HandlerOutline[],
+  handlers: readonly HandlerOutline[],
+): HandlerOutline[] {
   const known = new Set(others.map((each) => each.script + scopeOf(each)));
   return handlers.filter((each) => !known.has(each.script + scopeOf(each)));
 }

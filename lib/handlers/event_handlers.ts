@@ -6,7 +6,7 @@ import type { HandlerReport } from "../report/report.ts";
 import type { EventReports } from "../serf/event_log/event_log.ts";
 import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { type ClusterView, localShare } from "./chosen_member.ts";
-import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
+import { DroppedRuns } from "./dropped_runs.ts";
 import { HandlerEdits, type HandlerOutline, outlineOf, tagsText } from "./edited_handlers.ts";
 import { OnceRuns } from "./once_runs.ts";
 import { type SavedBackups, SavedEvents } from "./saved_events.ts";
@@ -184,7 +184,9 @@ export class EventHandlers {
     for (const { script, sender } of this.#saved.discarded()) {
       this.dropped.add(script.command, sender, "discarded");
     }
-    for (const { command, sender } of this.#saved.interrupted) this.dropped.add(command, sender, "interrupted");
+    for (const { command, sender } of this.#saved.interrupted) {
+      this.dropped.add(command, sender, "interrupted");
+    }
     this.dropped.flushLog();
     return buffered;
   }
@@ -353,10 +355,17 @@ export class EventHandlers {
           queue.add(run);
           continue;
         }
-        const admitted = event.type === "user" ? this.#admitter.admit(event, [handler], true)[0]! : { handler };
+        const admitted = event.type === "user"
+          ? this.#admitter.admit(event, [handler], true)[0]!
+          : { handler };
         watcher?.onEnd({ failure: "", lines: () => [], hasNotBegun: true });
         const target = this.#queueOf(handler.script);
-        target.add({ ...run, watcher: undefined, ...admitted, saved: saved && this.#savedFor(handler, saved) });
+        target.add({
+          ...run,
+          watcher: undefined,
+          ...admitted,
+          saved: saved && this.#savedFor(handler, saved),
+        });
         target.isPaused ||= queue.isPaused;
         for (const active of queue.running) target.running.add(active);
       }
@@ -386,7 +395,10 @@ export class EventHandlers {
       if (this.#isStopped) return;
       gate.admission = name === undefined ? "start" : "skip";
       if (name === undefined) take();
-      else this.#runLines.log(LogLevel.info, `agent: Skipping a 'once' run for '${event.name}', because ${name} took it`);
+      else {this.#runLines.log(
+          LogLevel.info,
+          `agent: Skipping a 'once' run for '${event.name}', because ${name} took it`,
+        );}
       this.startAll();
     });
     return { gate };
@@ -449,7 +461,9 @@ export class EventHandlers {
     while (!this.#isClosed && queue.canStart) {
       if (isSerial(queue.waiting[0]!)) return this.#startNextSerial();
       const { gate, watcher } = queue.waiting[0]!;
-      const admission = gate !== undefined && gate.admission !== "start" ? gate.admission : watcher?.admit() ?? "start";
+      const admission = gate !== undefined && gate.admission !== "start"
+        ? gate.admission
+        : watcher?.admit() ?? "start";
       if (admission === "wait") return;
       const run = queue.take();
       const start = { run, undo: () => {} };

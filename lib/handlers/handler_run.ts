@@ -53,7 +53,12 @@ export async function runHandler(context: RunContext, run: ScriptRun): Promise<H
     const preparation = await prepare(context, run);
     if (preparation.failure !== "") return preparation;
   }
-  const outcome = await runCommand(context, run, { ...handler, onReleased: () => context.onBegun(run) }, watcher);
+  const outcome = await runCommand(
+    context,
+    run,
+    { ...handler, onReleased: () => context.onBegun(run) },
+    watcher,
+  );
   const isRestarting = handler.restarts !== undefined && outcome.failure === "" && !outcome.hasDeclined;
   return { ...outcome, end: { ...endOf(outcome, handler.script), isRestarting } };
 }

@@ -83,7 +83,9 @@ export class OnceRuns {
   }
 }
 
-/** Members compare these keys, so don't change how they are made. The event's ID is left out, because a copy lacks it. */
+/**
+ * Members compare these keys, so don't change how they are made. The event's ID is left out, because a copy lacks it.
+ */
 function keyOf({ lTime, name, payload }: UserEvent, tags: ReadonlyMap<string, string>): string {
   const head = encodeText(`${JSON.stringify([`${lTime}`, name, tagsText(tags)])}\n`);
   return createHash("sha256").update(head).update(payload ?? NO_BYTES).digest("hex").slice(0, 16);

@@ -5,7 +5,22 @@ import { Timer } from "../base/timer_heap.ts";
 import type { EventJournal } from "../serf/event_log/position_file.ts";
 import type { UserEvent } from "../serf/events.ts";
 import type { HandlerOutline } from "./edited_handlers.ts";
-import { decodeBackups, decodeOutlines, decodeRecords, decodeStarting, decodeTaken, encodeBackup, encodeDone, encodeOutlines, encodeStarting, encodeTaken, encodeWaiting, hashScript, type SavedEvent, type StartingRun } from "./saved_records.ts";
+import {
+  decodeBackups,
+  decodeOutlines,
+  decodeRecords,
+  decodeStarting,
+  decodeTaken,
+  encodeBackup,
+  encodeDone,
+  encodeOutlines,
+  encodeStarting,
+  encodeTaken,
+  encodeWaiting,
+  hashScript,
+  type SavedEvent,
+  type StartingRun,
+} from "./saved_records.ts";
 
 /** Maximum time that a run waits for its start to be recorded on disk. */
 const START_MS = 5_000;
@@ -77,7 +92,9 @@ export class SavedEvents {
   }
 
   set outlines(outlines: readonly HandlerOutline[]) {
-    if (JSON.stringify(outlines) !== JSON.stringify(this.#outlines)) this.#journal.append(encodeOutlines(outlines));
+    if (JSON.stringify(outlines) !== JSON.stringify(this.#outlines)) {
+      this.#journal.append(encodeOutlines(outlines));
+    }
     this.#outlines = outlines;
   }
 

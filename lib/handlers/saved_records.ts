@@ -90,7 +90,10 @@ export function encodeOutlines(handlers: readonly HandlerOutline[]): unknown {
 }
 
 export function decodeOutlines(records: readonly unknown[]): readonly HandlerOutline[] {
-  return readStored(listOf(HANDLER_OUTLINE), records.map(Object).findLast(({ handlers }) => handlers)?.handlers) ?? [];
+  return readStored(
+    listOf(HANDLER_OUTLINE),
+    records.map(Object).findLast(({ handlers }) => handlers)?.handlers,
+  ) ?? [];
 }
 
 /** Encodes runs that this member took on for handlers with `once`. See once_runs.ts. */

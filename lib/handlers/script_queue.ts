@@ -100,7 +100,8 @@ export class ScriptQueue {
   }
 
   get canStart(): boolean {
-    return !this.isPaused && this.running.size + this.starting.length < (this.#waiting[0]?.handler.parallel ?? 0);
+    return !this.isPaused &&
+      this.running.size + this.starting.length < (this.#waiting[0]?.handler.parallel ?? 0);
   }
 
   get isIdle(): boolean {

@@ -1,7 +1,7 @@
 /** Determines which agent a client should connect to, based on the client's options. */
 import { errorText } from "../base/error_text.ts";
 import type { TokenHost } from "../rpc/local_login.ts";
-import { agentOfCluster, agentOfVariables, DEFAULT_RPC_ADDRESS } from "../rpc/named_agent.ts";
+import { agentAt, agentOfCluster, agentOfVariables, DEFAULT_RPC_ADDRESS } from "../rpc/named_agent.ts";
 import { SerfError } from "./errors.ts";
 
 /**
@@ -26,7 +26,8 @@ export function agentLocator(
     throw new TypeError('Set "address" or "cluster", not both');
   }
   if (address !== undefined || given === undefined && !host?.env("SERF_CLUSTER")) {
-    return () => ({ address: address ?? DEFAULT_RPC_ADDRESS, host });
+    const chosen = address ?? DEFAULT_RPC_ADDRESS;
+    return () => host === undefined ? { address: chosen, host } : agentAt(chosen, host);
   }
   if (host === undefined) throw new TypeError('This network has no named clusters. Set "address"');
   return () => {

@@ -11,7 +11,7 @@ import {
   runtimeDirectory,
   unitOf,
 } from "../access/clusters.ts";
-import type { TokenHost } from "../access/token_files.ts";
+import { issuerAddress, type TokenHost } from "../access/token_files.ts";
 
 /** Thrown if the selected cluster is unknown or stopped, or if two settings select different clusters. */
 export class ClusterError extends Error {}
@@ -90,6 +90,17 @@ export function requireCluster(cluster: string, host: TokenHost, variableRemedy?
     : ". The name comes from the environment variable SERF_CLUSTER. " +
       `If you use that variable for something else, ${variableRemedy}`;
   throw new UnknownClusterError(`${fault}. ${advice}${source}`);
+}
+
+/**
+ * Returns the agent at an address. A script inherits its own agent's `SERF_TOKEN_DIR`, but may be connecting to the
+ * service of another cluster, which has its own tokens.
+ */
+export function agentAt(address: string, host: TokenHost): LocalAgent {
+  const issuer = host.env("SERF_TOKEN_DIR") ? issuerAddress(host) : undefined;
+  const isOther = issuer === undefined ? !!host.env("SERF_CLUSTER") : issuer !== address;
+  const owner = isOther ? clusterAt(address, host) : undefined;
+  return owner === undefined ? { address, host } : agentOfCluster(owner, host);
 }
 
 export function withTokenDirectory(host: TokenHost, directory: string): TokenHost {

@@ -104,7 +104,10 @@ export class SnapshotChecker {
   /** Applies an event that the node has delivered. */
   onEvent(node: SimNode<SerfLife>, event: SerfEvent): void {
     const model = this.#models.get(node);
-    if (model === undefined || model.hasLeft) return;
+    // A member that joins during the leave is the way back into the cluster.
+    if (model === undefined || model.hasLeft && !(this.#rejoinAfterLeave && event.type === "member-join")) {
+      return;
+    }
     model.isChanged = true;
     model.lastChange = { atMs: node.process.nowMs(), content: model.disk.content };
     if (event.type === "user") model.eventTime = latestTime(model.eventTime, event.lTime);

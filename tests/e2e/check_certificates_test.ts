@@ -237,6 +237,7 @@ testOurs(
 
 testOurs("e2e: an HTTPS check accepts each kind of signature that the runtime supports", async (ours) => {
   using made = new Certificates();
+  const oldName = await made.authority("M\u00fcller", { stringMask: "default" });
   const signedWith = async (keyType: string, signing: string) => {
     const root = await made.authority("root", { keyType });
     return { server: await made.server({ issuer: root, signing }), trusted: root.pem };
@@ -244,9 +245,11 @@ testOurs("e2e: an HTTPS check accepts each kind of signature that the runtime su
   const reasons = await reasonsOf(ours, made, {
     rsa: await signedWith("rsa:2048", "-md sha512"),
     pss: await signedWith("rsa:2048", "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:digest"),
+    long: await signedWith("rsa:4160", ""),
     p256: await signedWith("ec -pkeyopt group:P-256", "-md sha384"),
     p384: await signedWith("ec -pkeyopt group:P-384", "-md sha256"),
     ed25519: await signedWith("ed25519", ""),
+    oldName: { server: await made.server({ issuer: oldName }), trusted: oldName.pem },
   });
   for (const [name, reason] of Object.entries(reasons)) equal(reason, "", name);
 });

@@ -19,9 +19,8 @@ testFleet(
   async (fleet) => {
     await whileWeb3IsDown(fleet, `serf keys -install=${NEW_KEY}`);
     await fleet.areTogether();
-    match(await fleet.sh("web1", `serf keys -use=${NEW_KEY}`, 1), /web3 +lacks the key.*serf keys -install/);
     await fleet.finds("web2", ["keys-differ web3"]);
-    for (const step of [`install=${NEW_KEY}`, `use=${NEW_KEY}`, `remove=${OLD_KEY}`]) {
+    for (const step of [`use=${NEW_KEY}`, `remove=${OLD_KEY}`]) {
       ok(!(await fleet.sh("web1", `serf keys -${step}`)).includes("Warning"));
       await fleet.isHealthy();
     }

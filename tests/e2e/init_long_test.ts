@@ -24,7 +24,11 @@ class Host {
   }
 
   start(commands: string): RunningChild {
-    const shell = `setpriv --reuid=nobody --regid=nogroup --clear-groups bash -euc ${quoted(commands)}`;
+    // This is the variable that `serf init -dir=d` prints.
+    const variable = `SERF_TOKEN_DIR=${this.home}/d/run`;
+    const shell = `env ${variable} setpriv --reuid=nobody --regid=nogroup --clear-groups bash -euc ${
+      quoted(commands)
+    }`;
     const script =
       `hostname ${this.#name}; install -d -o nobody ${this.home}; cd ${this.home}; exec ${shell}`;
     return this.#hosts.run(`exec unshare --uts sh -c ${quoted(script)}`, this.#name);
@@ -76,7 +80,7 @@ function testInit(name: string, run: (one: Host, two: Host, three: Host) => Prom
 }
 
 function secretIn(output: string): string {
-  return /^serf1:.*(?=\n$)/m.exec(output)![0];
+  return /^serf[12]:.*(?=\n$)/m.exec(output)![0];
 }
 
 function join(secret: string, flags = ""): string {
@@ -87,7 +91,10 @@ testInit("three hosts become a cluster with a label and a profile, in any order"
   const first = await one.run("serf init -dir='my dir' -tag role=lb -label=shop -profile=local");
   const secret = secretIn(first);
   const start = (output: string) => /^Start the agent: (.*)/m.exec(output)![1]!;
-  equal(await one.run("cd 'my dir'; stat -c '%n %U %a' *"), "cluster.json nobody 644\nkeyring nobody 600\n");
+  equal(
+    await one.run("cd 'my dir'; stat -c '%n %U %a' *"),
+    "access.json nobody 644\ncluster.json nobody 644\nkeyring nobody 600\n",
+  );
 
   const early = await two.run(join(secret, "-node=web -tag role=web"));
   match(
@@ -209,11 +216,13 @@ testInit("printing the join secret requires the admin role", async (one, two) =>
   const output = await one.run("serf init -dir=d");
   ok(!output.includes("Warning"), output);
   await one.startAgent();
-  match(await one.run("serf init -print", 1), /Authentication required/);
+  match(await one.run("SERF_TOKEN_DIR= serf init -print", 1), /Authentication required/);
   match(await one.run("SERF_RPC_AUTH=w serf init -print", 1), /needs a token with the role admin/);
   equal(await one.run("SERF_RPC_AUTH=a serf init -print"), `${secretIn(output)}\n`);
 
-  const [, remedy] = /^Warning: Any user .* run: (.+)$/m.exec(await two.run("serf init -dir=d"))!;
+  const [, remedy] = /^Warning: Any user .* run: (.+)$/m.exec(
+    await two.run("serf init -dir=d -access=open"),
+  )!;
   match(
     await two.run(remedy!),
     /^Wrote \S+\/d\/access\.json\. .*\n.*\nRestart the agent to apply this change/,
@@ -359,7 +368,7 @@ testInit(
 testInit(
   "a named cluster runs beside another one, and its scripts talk to their own agent",
   async (one, two) => {
-    await one.run("serf init -dir=plain");
+    await one.run("serf init -dir=plain -access=open");
     await one.startAgent("serf agent -config-dir=plain");
     const taken = await one.run("serf init -dir=second -access=group");
     match(taken, /^Warning: Port 7946 is already in use\..*\nWarning: Port 7373 is already in use\./);

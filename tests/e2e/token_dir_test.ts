@@ -56,7 +56,11 @@ function testHost(name: string, run: (host: Host) => Promise<void>): void {
 }
 
 testHost("the permissions of the token files determine each user's role", async (host) => {
-  await host.start(`umask 077; ${AGENT} -event-handler='query:mark=${THEIRS} tags -set by=handler'`);
+  // This line is from tokens.md.
+  const login = 'export SERF_RPC_AUTH="$(cat "$SERF_TOKEN_DIR/admin.token")"';
+  await host.start(
+    `umask 077; ${AGENT} -event-handler='query:mark=${login}; ${THEIRS} tags -set by=handler'`,
+  );
   equal(
     await host.run("cd /run/serf; stat -c '%a %g' admin.token write/token address"),
     "600 0\n640 4242\n644 0\n",

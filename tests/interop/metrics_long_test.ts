@@ -116,8 +116,8 @@ class Watched {
         "-profile=local",
         `-config-file=${config}`,
         `-snapshot=${this.directory}/${name}.snapshot`,
-        "-event-handler=query:load=echo 1",
-        "-event-handler=true: a: script",
+        "-event-handler=query:load=hostname",
+        "-event-handler=/bin/true",
         ...this.agents.map(({ spec }) => `-join=${spec.host}`),
       ],
       env: { PATH },
@@ -128,7 +128,7 @@ class Watched {
   async runsThird(): Promise<RunningAgent> {
     const joins = this.agents.map(({ spec }) => `-join=${spec.host}`);
     const host = `${NET}.3`;
-    const args = ["-profile=local", "-event-handler=query:load=echo 1", ...joins];
+    const args = ["-profile=local", "-event-handler=query:load=hostname", ...joins];
     return await this.start({ binary: this.theirs, name: "third", host, args, env: { PATH } });
   }
 

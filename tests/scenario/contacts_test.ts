@@ -79,7 +79,7 @@ for (const [source, joining] of Object.entries(START_JOINS)) {
       deepEqual(await site.trafficAtSeed(), SILENCE);
       equal(site.others[0].agent.serf.member("n0"), undefined);
       equal(await site.rebuildSeed(), "n0");
-      equal(site.others[0].log.match(/Not retrying .* because n0 left .* use retry_join/g).length, 1);
+      equal(site.others[0].log.match(/Not retrying .* because n0 (left|was removed)/g).length, 1);
     });
   }
 
@@ -98,10 +98,16 @@ for (const [source, joining] of Object.entries(START_JOINS)) {
   });
 
   for (const [guard, options] of Object.entries(GUARDS)) {
-    testSizes(`with a ${guard}, ${source} is retried after its member left`, async (size) => {
+    testSizes(`with a ${guard}, ${source} is skipped after its member left`, async (size) => {
       const site = await SeededCluster.form(size, joining, options);
       await site.leave(site.seedHost);
-      equal(await isContacted(site), size === 2);
+      await leaveOneAlone(site);
+      deepEqual(await site.trafficAtSeed(), SILENCE);
+    });
+
+    testSizes(`with a ${guard}, ${source} is retried after its member was forced out`, async (size) => {
+      const site = await SeededCluster.form(size, joining, options);
+      await REMOVALS["failed and was pruned"](site);
       await leaveOneAlone(site);
       equal(await site.rebuildSeed(), "n0 n1");
     });
@@ -137,19 +143,73 @@ for (
     ["join_command", () => ({ join_command: EXPLAIN }), true],
   ]
 ) {
-  testSizes(`${source} is retried after its member left`, async (size) => {
+  testSizes(`${source} is retried after its member was forced out`, async (size) => {
     const site = await SeededCluster.form(size, joining, SHORT);
     await site.pass(10_000);
-    await site.leave(site.seedHost);
+    await REMOVALS["failed and was pruned"](site);
     equal(await isContacted(site), size === 2 || searchesWithPeers);
     await leaveOneAlone(site);
     await site.pass(16 * MINUTE);
     ok(await isContacted(site));
     equal(await site.rebuildSeed(), "n0 n1");
   });
+
+  testSizes(`${source} is skipped after its member left, until a restart`, async (size) => {
+    const site = await SeededCluster.form(size, joining, SHORT);
+    const [stayer] = site.others;
+    await site.pass(10_000);
+    await site.leave(site.seedHost);
+    deepEqual(await site.trafficAtSeed(), SILENCE);
+    await leaveOneAlone(site);
+    deepEqual(await site.trafficAtSeed(), SILENCE);
+    equal(await site.rebuildSeed(), "n0");
+    equal(
+      stayer.log.match(/Not retrying \S+, because n0 left the cluster\. .* run: serf join \S+\n/g).length,
+      1,
+    );
+    const { findings } = await site.until(stayer.agent.diagnose(false));
+    ok(findings.some(({ code }) => code === "clusters-separate"));
+    site.restart(stayer);
+    await site.pass(10_000);
+    equal(site.aliveAt(stayer), "n0 n1");
+  });
+
+  Deno.test(`contacts: ${source} is retried once a member has been alive there again`, async () => {
+    const site = await SeededCluster.form(2, joining, SHORT);
+    await site.leave(site.seedHost);
+    await site.rebuildSeed();
+    await site.until(site.others[0].agent.join([site.seedHost.host], false));
+    await REMOVALS["failed and was pruned"](site);
+    ok(await isContacted(site));
+  });
 }
 
-testSizes("a lone library member retries its `join` address after the member there left", async (size) => {
+Deno.test("contacts: a partition heals, although each side forced the other out", async () => {
+  const site = await SeededCluster.form(2, ({ host }) => ({ retry_join: [host] }));
+  site.unplug(site.seedHost);
+  await site.pass(MINUTE);
+  await site.until(site.others[0].agent.forceLeave("n0", false));
+  await site.until(site.seedHost.agent.forceLeave("n1", false));
+  site.plugIn(site.seedHost);
+  await site.pass(MINUTE);
+  equal(site.aliveAt(site.seedHost), "n0 n1");
+});
+
+Deno.test("contacts: the first host finds a member that joined while it was leaving", async () => {
+  const site = await SeededCluster.form(2, ({ host }) => ({ retry_join: [host] }));
+  const [first, second] = site.members;
+  await site.leave(second);
+  const left = first.agent.leave();
+  site.start(second);
+  await site.until(left);
+  first.shutdown();
+  await site.pass(10_000);
+  site.start(first);
+  await site.pass(MINUTE);
+  equal(site.aliveAt(first), "n0 n1");
+});
+
+testSizes("a lone library member skips its `join` address after the member there left", async (size) => {
   const world = new SimWorld(1, "ipv4", false);
   const time = new VirtualTime(world.clock);
   const settle = async (work) => (await time.run(10_000), work);
@@ -162,9 +222,8 @@ testSizes("a lone library member retries its `join` address after the member the
   const isReached = async () =>
     (await trafficAt(world.network, address, () => time.run(MINUTE))).connections > 0;
   await settle(members[0].leave());
-  equal(await isReached(), size === 2);
   await settle(members[2]?.leave());
-  ok(await isReached());
+  equal(await isReached(), false);
 });
 
 /** Gives the hosts a multicast network. Their responders keep answering after a leave or a crash. */

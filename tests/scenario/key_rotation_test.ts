@@ -184,3 +184,18 @@ Deno.test("serf: keys: use changes nothing while a live member is silent, but a 
   equal(ask(cluster, asker, (keys, done) => keys.use(BLUE, done)).error, "");
   deepEqual(other.life.memberlist.keyring!.primary, BLUE);
 });
+
+Deno.test("serf: keys: a member that cannot save its keys reports that, but doesn't block use", () => {
+  const cluster = new SerfCluster({ seed: 40, size: 2 }, ({ name }) => ({
+    keyring: new Keyring([RED, BLUE]),
+    saveKeys: (_, done) =>
+      done(name === "n1" ? new Error("Failed to write keyring file: read-only") : undefined),
+  }));
+  cluster.form();
+  cluster.runFor(3000);
+  equal(
+    ask(cluster, cluster.node(0), (keys, done) => keys.use(BLUE, done)).error,
+    "1/2 nodes reported failure",
+  );
+  deepEqual(primaryKeysOf(cluster), [base64(BLUE)]);
+});

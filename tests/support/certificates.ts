@@ -33,6 +33,8 @@ interface Options {
   readonly isExpired?: boolean;
   /** The value of OpenSSL's `-newkey`. */
   readonly keyType?: string;
+  /** OpenSSL's `string_mask`, which selects the encoding of names. */
+  readonly stringMask?: string;
   /** More flags for `openssl ca`. */
   readonly signing?: string;
 }
@@ -58,7 +60,8 @@ export class Certificates {
   async #issue(
     name: string,
     extensions: string,
-    { issuer, keyOf, isExpired, keyType = "ec -pkeyopt group:P-256", signing = "" }: Options,
+    { issuer, keyOf, isExpired, keyType = "ec -pkeyopt group:P-256", signing = "", stringMask = "utf8only" }:
+      Options,
   ): Promise<Certificate> {
     const path = `${this.directory}/${++this.#count}.pem`;
     const keyPath = keyOf?.keyPath ?? `${path}.key`;
@@ -67,7 +70,8 @@ export class Certificates {
       ? `-cert ${issuer.path} -keyfile ${issuer.keyPath}`
       : `-selfsign -keyfile ${keyPath}`;
     await Deno.writeTextFile(`${path}.ext`, extensions);
-    const script = `openssl req -new ${key} -subj /CN=${name} -out ${path}.csr &&
+    await Deno.writeTextFile(`${path}.cnf`, `[req]\nstring_mask = ${stringMask}\ndistinguished_name = req\n`);
+    const script = `openssl req -new -utf8 -config ${path}.cnf ${key} -subj /CN=${name} -out ${path}.csr &&
       openssl ca -batch -notext -config ca.cnf ${signer} ${signing} -extfile ${path}.ext -in ${path}.csr -out ${path} \
         -startdate 20200101000000Z -enddate ${isExpired ? 2021 : 2099}0101000000Z`;
     const { code, stderr } = await runCommand("/bin/sh", ["-c", script], { cwd: this.directory });

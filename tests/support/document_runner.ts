@@ -12,7 +12,8 @@ const RUNNING: readonly (readonly [command: RegExp, ready: string])[] = [
 
 /** Runs a block. @returns undefined after success, or the reason of the failure. */
 export async function faultOf(block: CodeBlock, sandbox: Pick<Sandbox, "run">): Promise<string | undefined> {
-  const { language, text, first, output } = block;
+  const { language, first, output } = block;
+  const text = language === "sh" ? withExports(block.text, sandbox) : block.text;
   if (language === "json") {
     return await faultOf({ ...block, language: "sh", text: configured(text) }, sandbox);
   }
@@ -34,6 +35,15 @@ export async function faultOf(block: CodeBlock, sandbox: Pick<Sandbox, "run">): 
     fault = `exit code ${code}, and it printed:\n${child.stdout}`;
     return code === 0 && prints(child.stdout, output ?? "");
   }, 200).then(() => undefined, (error) => `${error.message}\n${fault ?? ""}`);
+}
+
+/** The variables that earlier blocks have exported. Each block gets a new shell, but the reader keeps one terminal. */
+const exported = new WeakMap<object, string>();
+
+function withExports(commands: string, sandbox: object): string {
+  const earlier = exported.get(sandbox) ?? "";
+  exported.set(sandbox, earlier + (commands.match(/^export SERF_TOKEN_DIR=.*\n/gm)?.join("") ?? ""));
+  return earlier + commands;
 }
 
 /** Makes the agent of `serf agent -node=NAME` leave its process id in `NAME.pid`, so that a block can signal it. */

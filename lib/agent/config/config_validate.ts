@@ -5,7 +5,8 @@
  */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE } from "../../access/clusters.ts";
 import type { AddressFamily } from "../../base/address.ts";
-import { findSecretAddress, withoutSecret } from "../../base/misplaced_secret.ts";
+import { attempt } from "../../base/attempt.ts";
+import { findSecretAddress, looksLikeKey, withoutSecret } from "../../base/misplaced_secret.ts";
 import type { LogLevel } from "../../base/ports.ts";
 import { type ProfileName, PROFILES } from "../../memberlist/options.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -47,6 +48,13 @@ const DOMAIN_CHARS_MAX = 128;
  */
 export function readSettings(commandLine: CommandLine, platform: Platform, notice: Notice): AgentSettings {
   const { configPaths = [], ...flags } = commandLine;
+  if (
+    configPaths.some((path) => looksLikeKey(path) && attempt(() => platform.files.stat(path)) === undefined)
+  ) {
+    throw new ConfigError(
+      "A config path doesn't exist, and looks like a key. Put the key in 'encrypt_key', in a config file",
+    );
+  }
   const configFiles: string[] = [];
   const files = readConfigPaths(configPaths, platform.files, notice, (file) => configFiles.push(file));
   return { ...checkValues(mergeLayers(mergeLayers(DEFAULTS, files), flags), platform, notice), configFiles };

@@ -1,6 +1,6 @@
 /** Loads the configured secrets, and detects world-readable files that contain secrets. */
 import { attempt } from "../../base/attempt.ts";
-import { looksLikeSecret } from "../../base/misplaced_secret.ts";
+import { looksLikeKey, looksLikeToken } from "../../base/misplaced_secret.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import type { Files, Platform } from "../../platform/platform.ts";
 import { AccessTokens } from "../../access/access_tokens.ts";
@@ -53,14 +53,14 @@ export function readSecrets(
 
 /** The options that take a path, each with the option that takes the secret itself. */
 const PATH_OPTIONS = [
-  ["encryptKeyFile", "encrypt_key_file", "encrypt_key"],
-  ["keyringFile", "keyring_file", "encrypt_key"],
-  ["rpcAuthFile", "rpc_auth_file", "rpc_auth"],
+  ["encryptKeyFile", "encrypt_key_file", "encrypt_key", looksLikeKey],
+  ["keyringFile", "keyring_file", "encrypt_key", looksLikeKey],
+  ["rpcAuthFile", "rpc_auth_file", "rpc_auth", looksLikeToken],
 ] as const;
 
 /** @throws {ConfigError} if an option has a secret in place of a path. The usual error would print it. */
 export function refuseMisplacedSecrets(values: SecretValues, files: Files): void {
-  for (const [field, key, right] of PATH_OPTIONS) {
+  for (const [field, key, right, looksLikeSecret] of PATH_OPTIONS) {
     if (!looksLikeSecret(values[field]) || attempt(() => files.stat(values[field])) !== undefined) continue;
     throw new ConfigError(
       `'${key}' is not the path of a file, and looks like a secret. Put the secret in '${right}', or in a file`,

@@ -2,7 +2,7 @@
 import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
 import { nameAndPayload, PAYLOAD_FLAG } from "../name_and_payload.ts";
-import { refuseEventFilter, refuseSeparateBoolean } from "../refusals.ts";
+import { eventFilterWarning, refuseEventFilter, refuseSeparateBoolean } from "../refusals.ts";
 import { orFailIfUnsupported } from "../supported_agent.ts";
 import { printable } from "../output.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
@@ -47,6 +47,8 @@ export default defineCommand({
     throw new CommandFailure("Retained events are always coalesced. Remove -coalesce=false");
   }
   if (retains) checkPayload(flags, payload, true);
+  const warning = eventFilterWarning(flags);
+  if (warning !== undefined) ui.err(`Warning: ${warning}\n`);
   const user = requesterOf(context.platform);
   return await withClient(context, async (client) => {
     if (retains) await orFailIfUnsupported("Error sending event", client.retain(name, payload, user));

@@ -9,6 +9,7 @@ import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
+import { sleep } from "../../support/timing.ts";
 import type { FileList } from "../../transfer/file_list.ts";
 import type { FileSet } from "../../transfer/file_set.ts";
 import type { FileSets, KeptSets } from "../../transfer/file_sets.ts";
@@ -42,6 +43,8 @@ import { ValueSets } from "./value_sets.ts";
 
 /** A FIND reply lists this many of a version's newest sets, plus any older sets that the host still has. */
 const KNOWN_MAX = 8;
+const REJOIN_TRIES = 15;
+const REJOIN_PAUSE_MS = 2_000;
 
 export interface LocalSetManagerOptions {
   readonly cluster: Cluster;
@@ -262,7 +265,12 @@ export class LocalSetManager {
 
   #newFiles(request: RunRequest): FetchAndCopyTask {
     const claim = async () => {
-      const set = await this.#resolve(request);
+      let set = await this.#resolve(request);
+      // An event from before a restart is due before the agent has found the members that have its files.
+      for (let tries = request.isRestored ? REJOIN_TRIES : 0; set === undefined && tries > 0; tries--) {
+        await sleep(this.#options.cluster.clock, REJOIN_PAUSE_MS);
+        set = await this.#resolve(request);
+      }
       if (set === undefined) return undefined;
       if (isEmptySet(set)) return this.#claims.claimEmptySet();
       return this.#claims.claim(set, request.from, { copies: this.#copiesFor(request.name) });

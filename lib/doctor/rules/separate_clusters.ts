@@ -16,7 +16,11 @@ export interface Outsider {
  * @param self the name of the agent that has the join addresses.
  * @param options the options that can have supplied them.
  */
-export function separateClusters(self: string, outsiders: readonly Outsider[], options = "retry_join"): Finding[] {
+export function separateClusters(
+  self: string,
+  outsiders: readonly Outsider[],
+  options = "retry_join",
+): Finding[] {
   const addresses = outsiders.map(({ address }) => address);
   const [first] = addresses;
   if (first === undefined) return [];

@@ -24,7 +24,9 @@ export interface InputDelivery {
 
 export function deliveryOf(input: Uint8Array): InputDelivery {
   // On Windows, a script ends with the agent.
-  if (input.length === 0 || Deno.build.os === "windows") return { prelude: "", piped: input, isGated: false, dispose() {} };
+  if (input.length === 0 || Deno.build.os === "windows") {
+    return { prelude: "", piped: input, isGated: false, dispose() {} };
+  }
   const inFile = input.length < PIPE_BYTES ? undefined : attempt(() => throughFile(input));
   return inFile ??
     { prelude: AWAIT_INPUT, piped: concatBytes([Uint8Array.of(0x0a), input]), isGated: true, dispose() {} };

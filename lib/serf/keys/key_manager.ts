@@ -35,6 +35,8 @@ export interface KeyResult {
 
 /** The message for a member that did not respond. It suggests a retry, which is safe for all key requests. */
 const MISSING_TEXT = "no answer; run the command again";
+/** A member that fails with this text has the key in memory, so a switch doesn't cut it off. */
+const UNSAVED_TEXT = "Failed to write keyring file";
 const NOT_CHANGED_TEXT = "the primary key was not changed";
 
 /** Maximum number of distinct keys to count, since a malicious member could report any number of fake keys. */
@@ -84,7 +86,8 @@ export class KeyManager {
     }
     this.install(key, (installed) => {
       const abort = (error: string) => done({ ...installed, error: `${error}; ${NOT_CHANGED_TEXT}` });
-      if (installed.error !== "") return abort(installed.error);
+      const isHeld = [...installed.messages.values()].every((text) => text.startsWith(UNSAVED_TEXT));
+      if (installed.error !== "" && !isHeld) return abort(installed.error);
       const newcomers = this.#liveNames().filter((name) => !asked.has(name));
       for (const name of newcomers) installed.messages.set(name, MISSING_TEXT);
       if (newcomers.length > 0) return abort("members joined in the meantime");

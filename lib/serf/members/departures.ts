@@ -41,7 +41,10 @@ export class Departures {
 
   /** The addresses that joins have left out, and still would. */
   get skipped(): Address[] {
-    const all = [...this.#byAddress.values(), ...Array.from(this.#aliases.values(), ({ departure }) => departure)];
+    const all = [
+      ...this.#byAddress.values(),
+      ...Array.from(this.#aliases.values(), ({ departure }) => departure),
+    ];
     return all.flatMap((each) => each?.skipped && this.at(each.skipped) ? each.skipped : []);
   }
 
@@ -50,7 +53,9 @@ export class Departures {
     const departure = this.#byAddress.get(String(address));
     if (departure !== undefined) {
       // A departure can be reported after a successor has joined at the same address.
-      const isTaken = this.#table.all.some((each) => each.status === MemberStatus.alive && each.address.equals(address));
+      const isTaken = this.#table.all.some((each) =>
+        each.status === MemberStatus.alive && each.address.equals(address)
+      );
       return isTaken ? undefined : departure;
     }
     // A load balancer that has only shown one member may be the way back to the others.
@@ -78,12 +83,18 @@ export class Departures {
    */
   onAnswered(address: Address, given: string | undefined): void {
     const table = this.#table;
-    const name = given ?? (table.size === 2 ? table.all.find(({ name }) => name !== this.#localName)?.name : undefined);
+    const name = given ??
+      (table.size === 2 ? table.all.find(({ name }) => name !== this.#localName)?.name : undefined);
     const member = name === undefined ? undefined : table.get(name);
     if (member?.status !== MemberStatus.alive || member.address.equals(address)) return;
     const key = String(address);
     const known = this.#aliases.get(key);
     this.#byAddress.delete(key);
-    setNewest(this.#aliases, key, { name: known === undefined || known.name === name ? name : undefined }, ALIASES_MAX);
+    setNewest(
+      this.#aliases,
+      key,
+      { name: known === undefined || known.name === name ? name : undefined },
+      ALIASES_MAX,
+    );
   }
 }

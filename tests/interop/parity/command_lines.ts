@@ -143,7 +143,7 @@ export const ARGUMENT_LINES: readonly CommandLine[] = [
   ["event", "x"],
   ["event", "x", "-coalesce=maybe"],
   ["query", "-format=xml", "x"],
-  ["keys", "-install=x", "-install=y"],
+  ["keys", "-install=x", "-install=x"],
   ["reachability", "ignored"],
 ].map((args) => ({ args, env: { SERF_RPC_ADDR: NOBODY } }));
 

@@ -129,6 +129,7 @@ export class ProcessPlatform extends FakePlatform {
   override async runScript(script: string, options: ScriptOptions): Promise<ScriptResult> {
     const { app, notified, notifyEnd, deployEnd, deployMs } = this.#hardware;
     const payload = new TextDecoder().decode(options.input).trim();
+    options.onReleased?.();
     if (script === EXPLAIN) return await this.#explain(options);
     if (script === NOTIFY) notified.add(payload);
     const end = script === NOTIFY ? notifyEnd : script === DEPLOY ? deployEnd : "well";

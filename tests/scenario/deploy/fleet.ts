@@ -98,7 +98,10 @@ export class FleetHost extends FakePlatform {
     return this.agent.serf.localMember().tags.has("web");
   }
 
-  override runScript(text: string, { input, env, onOutput, abort, onReleased }: ScriptOptions): Promise<ScriptResult> {
+  override runScript(
+    text: string,
+    { input, env, onOutput, abort, onReleased }: ScriptOptions,
+  ): Promise<ScriptResult> {
     onReleased?.();
     const nowMs = this.clock.nowMs();
     const last = this.runs.at(-1);

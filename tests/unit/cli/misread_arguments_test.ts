@@ -193,3 +193,10 @@ Deno.test("a command that warns still does the same, with the same output and ex
   equal(agent.fake.stdout, "Event 'false' dispatched! Coalescing enabled: true\n");
   match(agent.fake.stderr, /^Warning: 'false' was read as an argument.*\n$/);
 });
+
+Deno.test("serf event warns about a payload that only begins like a filter, and sends it", async () => {
+  const agent = new FakeAgent();
+  equal(await runCli(["event", "deploy", "-node=a now"], agent.fake.platform), 0);
+  deepEqual(agent.bodyOf("event")!["Payload"], new TextEncoder().encode("-node=a now"));
+  match(agent.fake.stderr, /^Warning: '-node' was read as the payload.*'serf query' or 'serf rollout'\n$/);
+});

@@ -50,9 +50,9 @@ Deno.test("a host name without a port that is added to a join secret gets the po
   deepEqual(addresses, ["seeds:8000", "b:1", "_serf._tcp.example.com", ...invitation.addresses]);
 });
 
-Deno.test("a handler finds the tokens of a service that it reaches by address", () => {
+Deno.test("a script finds the tokens of a service that it reaches by address", () => {
   const files = { "/one/run/address": "127.0.0.1:7374", "/run/serf/address": "127.0.0.1:7373" };
-  const platform = new FakePlatform({ env: { SERF_EVENT: "user", SERF_TOKEN_DIR: "/one/run" }, files });
+  const platform = new FakePlatform({ env: { SERF_TOKEN_DIR: "/one/run" }, files });
   const directoryFor = (address: string) =>
     chosenAgent({ platform, flags: parseFlags(RPC_FLAGS, [`-rpc-addr=${address}`]) }).host.env(
       "SERF_TOKEN_DIR",

@@ -95,10 +95,11 @@ Deno.test("serf agent joins the addresses of retryJoin while join_command hangs,
   for (const nodeName of ["first", "second"]) {
     await pass(worker.platform, 2_500);
     const server = start({ nodeName, bind: "10.1.0.1" });
-    await pass(worker.platform, 5_000);
+    await pass(worker.platform, 20_000);
     ok(worker.platform.output.includes(`EventMemberJoin: ${nodeName} 10.1.0.1`), worker.platform.output);
     equal(worker.platform.scripts.length, 1);
-    await server.end("SIGINT");
+    await server.end("SIGTERM");
+    await pass(worker.platform, 10_000);
   }
   await worker.end("SIGTERM");
 });

@@ -74,8 +74,8 @@ Deno.test("serf agent does not rejoin a member that left through a -join address
 for (
   const flags of [{ startJoin: ["seed"] }, { retryJoin: [SEED] }, { retryJoin: [SEED], startJoin: [SEED] }]
 ) {
-  Deno.test(`serf agent with ${JSON.stringify(flags)} joins a replacement for the seed that has a different name`, async () => {
-    const { worker, isJoined } = await afterStop(flags, { leaveOnTerminate: "retryJoin" in flags });
+  Deno.test(`serf agent with ${JSON.stringify(flags)} joins a replacement for a failed seed that has a different name`, async () => {
+    const { worker, isJoined } = await afterStop(flags);
     ok(await isJoined("successor"), worker.platform.output);
     await worker.leave();
   });

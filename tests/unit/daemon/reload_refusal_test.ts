@@ -65,16 +65,10 @@ Deno.test("a reload that would remove the last of allowed_networks is refused", 
   }
 });
 
-Deno.test("a reload that finds no file is refused, unless the agent had none", async () => {
-  const [none, added, gone, goneAgain] = await reloads(
-    {},
-    {},
-    { "/d/a.json": '{"event_handlers":["x"]}' },
-    { "/d/a.json": undefined },
-    {},
-  );
-  ok(!none!.includes(REFUSED) && !added!.includes(REFUSED));
-  for (const output of [gone!, goneAgain!]) {
+Deno.test("a reload that finds no file is refused, unless the agent started without one", async () => {
+  const [added, removed] = [{ "/d/a.json": '{"event_handlers":["user=x"]}' }, { "/d/a.json": undefined }];
+  for (const output of await reloads({}, {}, added, removed)) ok(!output.includes(REFUSED), output);
+  for (const output of await reloads(added, removed, {})) {
     match(output, /found no configuration file/);
     ok(output.endsWith(REFUSED), output);
   }

@@ -395,11 +395,11 @@ Deno.test("EventHandlers does not run a handler whose tag value only shares a pr
   deepEqual(fixture.running, ["web"]);
 });
 
-Deno.test("EventHandlers.replace() drops the queue of a script that is replaced by one with a similar name", async () => {
+Deno.test("EventHandlers.replace() drops the queue of a script that is replaced by one with a similar name, but other events", async () => {
   for (const script of ["deploy-v2", "dep"]) {
     const fixture = new Fixture("user=deploy");
     for (const name of ["first", "second"]) fixture.handlers.onEvent(userEvent(name));
-    fixture.handlers.replace([parseEventHandler(`user=${script}`)]);
+    fixture.handlers.replace([parseEventHandler(`*=${script}`)]);
     await fixture.end(fixture.script);
     deepEqual([fixture.running, fixture.handlers.names()], [[], [script]]);
   }

@@ -83,7 +83,7 @@ Deno.test("a command that waits for its turn keeps the order of its own events",
 Deno.test("after a reload, string handlers wait for a removed handler's current run, but not for its dropped runs", async () => {
   const fixture = new Fixture("old", "kept");
   for (const event of [JOIN, LEAVE]) fixture.handlers.onEvent(event);
-  fixture.handlers.replace(["new", "kept"].map(parseEventHandler));
+  fixture.handlers.replace(["member-join=new", "kept"].map(parseEventHandler));
   fixture.handlers.onEvent(JOIN);
   deepEqual(await endAll(fixture), [
     "old member-join",

@@ -267,7 +267,7 @@ for (
 }
 
 Deno.test("a restart without the handler drops its runs, and says so once", async () => {
-  for (const handlers of [[], ["user=x --token=OTHER"], ["user:backup=x --token=SECRET"]]) {
+  for (const handlers of [[], ["user:deploy=y"], ["user=y", "user=z"], ["user:backup=x --token=SECRET"]]) {
     const first = await Life.start(X);
     await first.send(numbers(3));
     const second = await Life.start(handlers, first.stop());
@@ -289,14 +289,14 @@ Deno.test("a restart logs a dropped run if an event was waiting to be coalesced 
 Deno.test("a reload that removes a handler drops its queued runs, and says so", async () => {
   const life = await Life.start(X);
   await life.send(numbers(2));
-  life.agent.handlers.replace([parseEventHandler("user=y")]);
+  life.agent.handlers.replace([parseEventHandler("user:deploy=y")]);
   deepEqual(life.drops, [{ sender: "a", command: "x", count: 1, cause: "removed" }]);
   equal(life.logged(/Dropped 1 run of 'x' for events from a/).length, 1);
   deepEqual(await (await Life.start(X, life.stop())).drain(), []);
 });
 
 Deno.test("a reload drops a run that is waiting for the disk only if it removes that run's handler", async () => {
-  for (const [handler, runs] of [["user=y", []], [X[0]!, ["0", "1"]]] as const) {
+  for (const [handler, runs] of [["user:deploy=y", []], [X[0]!, ["0", "1"]]] as const) {
     const life = await Life.start(X);
     life.disk.stall();
     await life.send(numbers(2));
@@ -305,6 +305,67 @@ Deno.test("a reload drops a run that is waiting for the disk only if it removes 
     deepEqual([await life.drain(), life.drops.length], [runs, 2 - runs.length]);
     deepEqual(life.agent.handlers.reports().map(({ command }) => command), runs.length > 0 ? ["x"] : []);
     deepEqual(await (await Life.start(X, life.stop())).drain(), []);
+  }
+});
+
+/** Each case has the handlers before and after an edit, and the runs that follow for the three queued events. */
+const EDITS: Record<string, [HandlerSpec[], HandlerSpec[], string[]]> = {
+  "an edited command": [X, ["user=y"], ["y 1", "y 2", "y 3"]],
+  "an edited command that another handler keeps": [
+    ["user:deploy=x", "user:other=x"],
+    ["user:deploy=y", "user:other=x"],
+    ["y 1", "y 2", "y 3"],
+  ],
+  "swapped commands": [["user:deploy=x", "user:b=y"], ["user:deploy=y", "user:b=x"], ["y 1", "y 2", "y 3"]],
+  "a handler with retained": [
+    [{ command: "x", events: ["user:deploy"], retained: true }],
+    [{ command: "y", events: ["user:deploy"], retained: true }],
+    ["y 1", "y 2", "y 3"],
+  ],
+  "a new handler beside the old one": [["user=x"], ["user=x", "user=y"], ["x 1", "x 2", "x 3"]],
+  "a new handler with other tags": [X, [{ command: "y", events: ["user"], tags: { role: "db" } }], []],
+  "two commands that become one": [["user=x", "user=y"], ["user=z"], []],
+  "a command that had the event anyway": [["user:deploy=x", "user=y"], ["user:deploy=y"], [
+    "y 1",
+    "y 2",
+    "y 3",
+  ]],
+};
+
+for (const [name, [before, after, expected]] of Object.entries(EDITS)) {
+  for (const way of ["a reload", "a restart", "a reload and a kill"]) {
+    Deno.test(`queued events after ${way} with ${name}`, async () => {
+      let life = await Life.start(before);
+      await life.send(numbers(4));
+      const started = [...life.platform.scripts];
+      if (way !== "a restart") life.agent.handlers.replace(after.map(parseEventHandler));
+      await pass(life.platform, 100);
+      if (way === "a reload") {
+        deepEqual(life.platform.scripts, started, "the next run waits for the old command");
+        for (const script of started) script.end();
+      } else life = await Life.start(after, way === "a restart" ? life.stop() : life.kill());
+      const runs = [];
+      for (await pass(life.platform, 100); life.running.length > 0; await pass(life.platform, 100)) {
+        runs.push(`${life.platform.scripts[0].text} ${life.running[0]}`);
+        life.platform.scripts[0].end();
+      }
+      deepEqual(runs, expected);
+      deepEqual(await (await Life.start(after, life.stop())).drain(), []);
+    });
+  }
+}
+
+Deno.test("a run is reported, once, if the agent is killed before the handler's script is sure to run", async () => {
+  const handlers = [{ command: "x", events: ["user"], only_if: "needed" }];
+  for (const [hasBegun, count] of [[false, 1], [true, 0]]) {
+    const first = await Life.start(handlers);
+    await first.send(["v1"]);
+    if (hasBegun) first.platform.scripts[0].end();
+    await pass(first.platform, 100);
+    const second = await Life.start(handlers, first.kill());
+    deepEqual(await second.drain(), []);
+    equal(second.logged(/Dropped 1 run of 'x' for events from a: .* may not have run/).length, count);
+    deepEqual((await Life.start(handlers, second.stop())).logged(/Dropped/), []);
   }
 });
 

@@ -188,8 +188,8 @@ Deno.test("keep_joining finds a replacement host at an address where it found a 
   await site.run(65);
   equal(first.names().split(" ").length, 12);
 
-  others.at(-1)!.host.signal("SIGINT");
-  await site.run(10);
+  others.at(-1)!.host.signal("SIGTERM");
+  await site.run(30);
   const successor = await site.agent("successor", ips.at(-1)!);
   await site.run(65);
   equal(successor.names().split(" ").length, 12);

@@ -1,3 +1,4 @@
+import { deliveryOf } from "../../../../lib/platform/process/input_delivery.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../../support/assert.ts";
 import { needing, PROC } from "../../../support/capabilities.ts";
 import process from "node:process";
@@ -100,8 +101,7 @@ testShell("runScript() throws Go's text when a script cannot be started", async 
 
 testShell("runScript() does not wait for input that the script does not read", async () => {
   const { failure, inputFailure } = await run("exec <&-; exit 0", new Uint8Array(1_000_000));
-  equal(failure, undefined);
-  equal(inputFailure, "write |1: broken pipe");
+  deepEqual([failure, inputFailure], [undefined, undefined]);
   for (let i = 0; i < 10; i++) equal((await run("exec <&-", "a few")).inputFailure, undefined);
   equal((await run("sleep 0.2; echo done", new Uint8Array(1_000_000))).output, "done\n");
 });
@@ -235,4 +235,40 @@ testShell("runScript() gives an aborted script time to exit by itself", async ()
   });
   match(output, /^up\n[^]*bye\n$/);
   equal(failure, undefined);
+});
+
+testShell("runScript() passes exactly its input, whatever the size and the bytes", async () => {
+  for (const length of [1, 65_535, 65_536, 300_000]) {
+    const input = Uint8Array.from({ length }, (_, index) => (index + 10) % 256);
+    const { output } = await run("cksum", input);
+    const child = new Deno.Command("cksum", { stdin: "piped", stdout: "piped" }).spawn();
+    await ReadableStream.from([input]).pipeTo(child.stdin);
+    equal(output, new TextDecoder().decode((await child.output()).stdout));
+  }
+});
+
+testShell("a script does not start if its input ends before the first byte", async () => {
+  const { prelude } = deliveryOf(encodeText("v1\n"));
+  const { stdout } = await new Deno.Command("/bin/sh", { args: ["-c", `${prelude}echo started`] }).output();
+  equal(stdout.length, 0);
+});
+
+Deno.test({
+  ...needing([PROC], "runScript() keeps an unlisted script out of its shell's arguments and environment"),
+  fn: async () => {
+    let output = "";
+    const onOutput = (chunk: Uint8Array) => output += decodeText(chunk, 0, chunk.length);
+    const script = "cat /proc/$$/cmdline; env; exit 3 # myapp";
+    const { failure } = await runScript(script, {
+      env: {},
+      input: new Uint8Array(),
+      onOutput,
+      isUnlisted: true,
+    });
+    deepEqual([failure, output.startsWith("/bin/sh"), output.includes("myapp")], [
+      "exit status 3",
+      true,
+      false,
+    ]);
+  },
 });

@@ -1,0 +1,77 @@
+/** A member with a `once` handler returns, and gets the events that it missed. Each job must run exactly once. */
+import { NOTIFY } from "../lab/doctor/process_platform.ts";
+import { deepEqual, ok } from "../support/assert.ts";
+import { SeededCluster } from "../support/old_address.ts";
+
+const JOBS = Array.from({ length: 12 }, (_, index) => `job${index + 10}`);
+
+/** Forms a cluster in which the named hosts have the handler's tag. */
+async function form(size: number, tagged: string[], once = true) {
+  const handler = { command: NOTIFY, events: ["user:backup"], tags: { role: "db" }, once };
+  const site = await SeededCluster.form(size, ({ host }) => ({ retry_join: [host] }), {
+    event_handlers: [handler],
+  });
+  for (const host of site.members.filter(({ name }) => tagged.includes(name))) {
+    host.configure({ tags: { role: "db" } }, "tags.json");
+    site.restart(host);
+  }
+  await site.pass(20_000);
+  const send = async () => {
+    for (const job of JOBS) site.seedHost.agent.userEvent("backup", new TextEncoder().encode(job), false);
+    await site.pass(3_000);
+  };
+  const ran = () => site.members.flatMap(({ notified }) => [...notified]).sort();
+  return { site, send, ran };
+}
+
+const ABSENCES = {
+  "a leave": [(site, host) => site.leave(host), (site, host) => site.start(host)],
+  "a crash": [(site, host) => site.fail(host), (site, host) => site.start(host)],
+  "a partition": [(site, host) => (site.unplug(host), site.pass(40_000)), (site, host) => site.plugIn(host)],
+};
+
+for (const [absence, [go, comeBack]] of Object.entries(ABSENCES)) {
+  for (const tagged of [["n1"], ["n0", "n1"], ["n1", "n2", "n3"]]) {
+    Deno.test(`once: after ${absence}, each job has run once among ${tagged}`, async () => {
+      const { site, send, ran } = await form(4, tagged);
+      await go(site, site.others[0]);
+      await send();
+      comeBack(site, site.others[0]);
+      await site.pass(60_000);
+      deepEqual(ran(), JOBS);
+    });
+  }
+}
+
+Deno.test("once: a returning member runs the jobs that were sent before its failure was noticed", async () => {
+  const { site, send, ran } = await form(3, ["n1", "n2"]);
+  site.cutPower(site.others[0]);
+  await send();
+  ok(ran().length < JOBS.length);
+  await site.pass(40_000);
+  site.plugIn(site.others[0]);
+  site.start(site.others[0]);
+  await site.pass(60_000);
+  deepEqual(ran(), JOBS);
+});
+
+Deno.test("once: the substitute remembers its jobs across its own restart", async () => {
+  const { site, send, ran } = await form(3, ["n1", "n2"]);
+  const [away, substitute] = site.others;
+  await site.leave(away);
+  await send();
+  site.restart(substitute);
+  await site.pass(10_000);
+  site.start(away);
+  await site.pass(60_000);
+  deepEqual(ran(), JOBS);
+});
+
+Deno.test("once: a returning member's other handlers get every event", async () => {
+  const { site, send } = await form(3, ["n1", "n2"], false);
+  await site.leave(site.others[0]);
+  await send();
+  site.start(site.others[0]);
+  await site.pass(60_000);
+  deepEqual([...site.others[0].notified], JOBS);
+});
