@@ -112,6 +112,7 @@ export async function startSerf(
           directory: files.isUsable ? `${config.snapshotPath}.files` : undefined,
           setBytesMax: config.filesSizeLimit,
           versionsKept: config.filesVersionsKept,
+          allowsUnencrypted: config.allowUnencryptedFiles,
         };
         return { tags, recordStorage, extras, fileSupport, rotatedKeys, ...files.forDeploy, ...launched };
       } catch (error) {

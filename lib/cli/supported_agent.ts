@@ -10,6 +10,8 @@ import { CommandFailure, orFail } from "./command.ts";
 export const UNSUPPORTED_TEXT = "this agent does not support the command, so nothing was done. " +
   "If it is HashiCorp's agent, use -rpc-addr to connect to another one. Otherwise, upgrade and restart it";
 
+const NEW_FLAGS_SINCE = "2.0.0";
+
 /** Like {@linkcode orFail}, for an RPC command that HashiCorp's agents lack. */
 export function orFailIfUnsupported<T>(prefix: string, work: Promise<T>): Promise<T> {
   return orFail(
@@ -23,13 +25,21 @@ export function orFailIfUnsupported<T>(prefix: string, work: Promise<T>): Promis
 /**
  * Call this before a request that changes a deployment. An agent ignores the fields that it does not know, so an old
  * one would do something other than what was asked.
+ * @param newFlag a flag in use that the previous release lacks.
  * @returns the agent's report.
  * @throws {CommandFailure}
  */
-export async function requireSupportedAgent(client: RpcClient, prefix: string): Promise<AgentReport> {
+export async function requireSupportedAgent(
+  client: RpcClient,
+  prefix: string,
+  newFlag?: string,
+): Promise<AgentReport> {
   const report = await orFailIfUnsupported(prefix, client.report());
-  if (!isBefore(report.version, OLDEST_SUPPORTED)) return report;
+  const [what, needed] = newFlag === undefined
+    ? ["this command", OLDEST_SUPPORTED]
+    : [newFlag, NEW_FLAGS_SINCE];
+  if (!isBefore(report.version, needed)) return report;
   throw new CommandFailure(
-    printable`The agent runs ${report.version}, but this command needs ${OLDEST_SUPPORTED} or later. Upgrade and restart it`,
+    printable`The agent runs ${report.version}, but ${what} needs ${needed} or later. Upgrade and restart it`,
   );
 }

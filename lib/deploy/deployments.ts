@@ -162,12 +162,12 @@ export class Deployments implements RunAdmitter {
    * Plans a rollback. Except in a dry run, first stops any rollouts of the same event that share a target with it.
    * @throws the same errors as {@linkcode plan}.
    */
-  async planRollback(request: RollbackRequest): Promise<Rollout> {
+  async planRollback(request: RollbackRequest, upload?: CommandUpload): Promise<Rollout> {
     const { name, dryRun, user = "" } = request;
     checkDeployable(this.#options.serf, name);
     const stop = async (targets: readonly string[] | undefined) =>
       !dryRun && await (await this.survey()).stopOn(targets, name, user);
-    return await this.#leader.planRollback(request, stop);
+    return await this.#leader.planRollback(request, upload, stop);
   }
 
   /** Finds a rollout that this agent is leading or recently led. */
@@ -248,6 +248,7 @@ export class Deployments implements RunAdmitter {
       retained: this.retained,
       logger: this.#logger,
       handlersOf: (name) => this.#state.handlersOf(name),
+      serviceTags: () => this.#options.services.deploymentTags,
       onChanged: () => this.#deployer.review(),
     });
   }

@@ -37,6 +37,7 @@ function attachmentOf(session: RpcSession): DeployAttachment {
 
 export const DEPLOY_HANDLERS = {
   async "upload-begin"(session, { files, ...rollout }) {
+    session.context.backend.deployments.files.checkPrivate();
     await beginUpload(session, rollout).announce(files);
     return true;
   },
@@ -61,8 +62,10 @@ export const DEPLOY_HANDLERS = {
     return await plan(session, request.dryRun, (deployments) => deployments.plan({ ...sent, files }));
   },
 
-  rollback: (session, request) =>
-    plan(session, request.dryRun, (deployments) => deployments.planRollback(request)),
+  rollback(session, request) {
+    const upload = request.keepFiles ? beginUpload(session, request) : undefined;
+    return plan(session, request.dryRun, (deployments) => deployments.planRollback(request, upload));
+  },
 
   async "rollout-progress"(session, { known, stop, id }) {
     const rollout = await session.context.backend.deployments.rollout(id) ?? attachmentOf(session).rollout;

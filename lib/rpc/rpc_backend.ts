@@ -70,7 +70,7 @@ export interface RpcBackend {
   readonly hostServices: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
   readonly deployments: Pick<Deployments, "forget" | "plan" | "planRollback" | "rollout" | "survey"> & {
     readonly retained: Pick<RetainedValues, "list" | "send" | "delete">;
-    readonly files: Pick<Deployments["files"], "upload">;
+    readonly files: Pick<Deployments["files"], "upload" | "checkPrivate">;
   };
   /** Reloads the config files. Resolves even if the agent rejects the new config. */
   reload(): Promise<ReloadResult>;

@@ -188,6 +188,7 @@ _serf_value() {
     "rollout -tag") : ;;
     "rollout -payload-file") _serf_paths -f "$3" ;;
     "rollout -file") _serf_paths -f "$3" ;;
+    "rollout -drop") : ;;
     "rollout -format") _serf_words "text json" "$3" ;;
     "rollout -cluster") _serf_clusters "$3" ;;
     "rollout -rpc-addr") : ;;
@@ -280,8 +281,8 @@ _serf() {
       reachability) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth ${dash}verbose" "$current" ;;
       reload) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       retained) _serf_words "${dash}delete ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      rollback) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}observe ${dash}min-healthy ${dash}wait ${dash}restart-timeout ${dash}retain-minority ${dash}dry-run ${dash}node ${dash}tag ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      rollout) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}observe ${dash}min-healthy ${dash}wait ${dash}restart-timeout ${dash}skip-current ${dash}keep-files ${dash}retain ${dash}retain-minority ${dash}auto-rollback ${dash}dry-run ${dash}node ${dash}tag ${dash}payload-file ${dash}file ${dash}watch ${dash}stop ${dash}kill ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      rollback) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}observe ${dash}min-healthy ${dash}wait ${dash}restart-timeout ${dash}keep-files ${dash}retain-minority ${dash}dry-run ${dash}node ${dash}tag ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      rollout) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}observe ${dash}min-healthy ${dash}wait ${dash}restart-timeout ${dash}skip-current ${dash}keep-files ${dash}retain ${dash}retain-minority ${dash}auto-rollback ${dash}dry-run ${dash}node ${dash}tag ${dash}payload-file ${dash}file ${dash}drop ${dash}watch ${dash}stop ${dash}kill ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       rtt) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       services) _serf_words "${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       sim) _serf_words "${dash}nodes ${dash}profile ${dash}loss ${dash}latency ${dash}duplicate ${dash}reorder ${dash}partition ${dash}slow ${dash}kill ${dash}churn ${dash}event ${dash}duration ${dash}seed ${dash}format" "$current" ;;

@@ -15,7 +15,7 @@
  *
  * With `--files`, the rollouts include files, and the faults and rules focus on them. With `--releases`, each seed is a
  * long history of releases and rollbacks with few disturbances. With `--upgrade`, that history starts on the last
- * release, whose code must be in the repository's git history.
+ * release, whose code must be in the repository's git history. `--released-files` is `--files` on that release.
  *
  * The exit code is 1 after a breach.
  */
@@ -85,9 +85,10 @@ async function main(): Promise<boolean> {
       files: flag,
       releases: flag,
       upgrade: flag,
+      "released-files": flag,
     },
   });
-  const kind = (["files", "releases", "upgrade"] as const).find((name) => values[name]);
+  const kind = (["files", "released-files", "releases", "upgrade"] as const).find((name) => values[name]);
   const newRun = await loadRunKind(kind ?? "random");
   if (values.seed !== undefined) return runOne(newRun, parseSeed(values.seed), values.logs ?? false);
   return runMany(newRun, parseSeed(values.from ?? "1"), Number(values.seeds ?? 100), values.save);

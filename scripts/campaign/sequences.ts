@@ -6,9 +6,12 @@
  * deno run -A scripts/campaign/sequences.ts --hosts 'a b' 'v1 R; v2 R fail=b; rb'
  * deno run -A scripts/campaign/sequences.ts --all 3 --save verdicts.jsonl
  * deno run -A scripts/campaign/sequences.ts --random 1000 --from 1
+ * deno run -A scripts/campaign/sequences.ts --files 1000 --from 1
  * ```
  * The first command prints the output of each step, and what runs after it. The second plays all sequences of three
  * operations, and the third random ones of up to eight. Both print the shortest `--examples` of each kind of violation.
+ * The fourth plays random sequences on hosts with secrets of their own, and checks only which files they get. With
+ * `--released`, it plays them on the last release.
  *
  * `--save FILE` appends each verdict to the file and skips sequences that are already in it, so a run can be resumed.
  * `--summary` only reads that file. `--family` chooses `plain`, `retained`, `files`, `retained-files` or `groups`. With
@@ -17,11 +20,16 @@
  * The exit code is 1 after a violation, or if too many rollbacks refuse.
  */
 import { parseArgs } from "node:util";
+import { FileChecker } from "../../tests/lab/rollouts/sequences/file_checker.ts";
+import { playFileSequence } from "../../tests/lab/rollouts/sequences/file_sequence.ts";
+import { loadOldExecutable } from "../../tests/lab/rollouts/world/old_executable.ts";
+import type { Executable } from "../../tests/lab/rollouts/world/program.ts";
 import { parseSeed } from "../support/arguments.ts";
 import { actText } from "../../tests/lab/rollouts/sequences/act.ts";
-import { FAMILIES } from "../../tests/lab/rollouts/sequences/operations.ts";
+import { FAMILIES, type Family } from "../../tests/lab/rollouts/sequences/operations.ts";
 import {
   allSequences,
+  familyOf,
   randomSequence,
   REFUSED_SHARE_MAX,
   Tally,
@@ -38,6 +46,8 @@ const { values, positionals } = parseArgs({
     family: { ...TEXT, multiple: true },
     shard: { ...TEXT, default: "1/1" },
     random: TEXT,
+    files: TEXT,
+    released: { type: "boolean" },
     from: { ...TEXT, default: "1" },
     save: TEXT,
     summary: { type: "boolean" },
@@ -80,14 +90,35 @@ async function* verdicts(): AsyncGenerator<Verdict> {
   if (values.summary) return yield* readSaved(values.save!).values();
   const attempt = values.save === undefined ? runTrial : savingIn(values.save);
   const from = parseSeed(values.from);
-  for (let i = 0; i < Number(values.random ?? 0); i++) {
-    yield* await withAdvice(randomSequence(from + i), attempt);
+  const isChosen = ({ name }: Family) => values.family?.includes(name) ?? true;
+  let left = Number(values.random ?? 0);
+  for (let seed = from; left > 0; seed++) {
+    if (!isChosen(familyOf(seed))) continue;
+    left--;
+    yield* await withAdvice(randomSequence(seed), attempt);
   }
+  const executable = values.released ? await loadOldExecutable() : undefined;
+  for (let i = 0; i < Number(values.files ?? 0); i++) yield await fileVerdict(from + i, executable);
   if (values.all === undefined) return;
   const [number = 1, count = 1] = values.shard.split("/").map(Number);
-  for (const family of FAMILIES.filter(({ name }) => values.family?.includes(name) ?? true)) {
+  for (const family of FAMILIES.filter(isChosen)) {
     yield* allSequences(family, Number(values.all), attempt, { index: number - 1, count });
   }
+}
+
+async function fileVerdict(seed: number, executable: Executable | undefined): Promise<Verdict> {
+  const checker = new FileChecker();
+  const acts = await playFileSequence(seed, executable);
+  if (acts[0]!.exitCode !== 0) throw new Error(`The first rollout failed: ${actText(acts[0]!)}`);
+  const found = acts.map((act) => checker.judge(act));
+  const length = found.findIndex((texts) => texts.length > 0) + 1 || acts.length;
+  return {
+    played: acts.slice(0, length).map(({ step }) => step.text).join("; "),
+    length,
+    violations: found[length - 1]!.map((text) => ({ kind: "13 file", text })),
+    refusals: {},
+    openAdvice: [],
+  };
 }
 
 async function search(): Promise<boolean> {

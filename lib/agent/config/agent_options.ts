@@ -324,6 +324,11 @@ const EVENTS = {
       "40 bytes of encoding. You can raise the limit to 9216. Events larger than about 1300 bytes are " +
       "sent to every member over TCP.",
   ),
+  allowUnencryptedFiles: option(
+    { key: "allow_unencrypted_files", type: "bool", since: false },
+    "Let this agent send the files of a rollout even though gossip encryption is not enforced. Any host that " +
+      "can join the cluster can then read them, so set this only on a private network, such as WireGuard.",
+  ),
   filesSizeLimit: option(
     {
       key: "files_size_limit",

@@ -3,7 +3,7 @@ import { type CommandContext, CommandFailure, defineCommand } from "../command.t
 import { leadRollout } from "../deploy/lead_rollout.ts";
 import { optionFlags } from "../deploy/option_flags.ts";
 import { stopRollout, watchRollout } from "../deploy/other_rollout.ts";
-import { FILE_FLAG } from "../deploy/upload_files.ts";
+import { DROP_FLAG, FILE_FLAG } from "../deploy/upload_files.ts";
 import { flag } from "../flags.ts";
 import { PAYLOAD_FLAG } from "../name_and_payload.ts";
 import { readFormat } from "../output.ts";
@@ -11,7 +11,7 @@ import { refuseRepeatedFilter, refuseSecondFile, refuseSeparateBoolean } from ".
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
 /** The flags that apply only when starting a rollout. */
-const START_FLAGS = [...optionFlags("forward"), PAYLOAD_FLAG, FILE_FLAG];
+const START_FLAGS = [...optionFlags("forward"), PAYLOAD_FLAG, FILE_FLAG, DROP_FLAG];
 
 export default defineCommand({
   name: "rollout",

@@ -67,7 +67,7 @@ export class RolloutFollower {
   async previewRollback(request: SentRequest & { readonly name: string }): Promise<RollbackPreview> {
     // The rollout is still running after a second Ctrl-C, and its records are not final.
     if (this.#interrupts > 1) return {};
-    const preview = this.#client.ask("rollback", { ...request, dryRun: true }).then(
+    const preview = this.#client.ask("rollback", { ...request, keepFiles: false, dryRun: true }).then(
       (plan) => ({ plan }),
       (error) => error instanceof RpcError && error.reply !== undefined ? { refusal: error.message } : {},
     );

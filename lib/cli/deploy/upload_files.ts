@@ -1,11 +1,14 @@
 /** Uploads the files specified with `-file` to the agent that will coordinate the rollout. */
+import { listNames } from "../../base/human_text.ts";
+import { shellWord } from "../../base/shell_command.ts";
 import { faultOfFiles, PIECE_BYTES, sizeText } from "../../transfer/file_set.ts";
 import type { FileInput } from "../../platform/platform.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
-import { printable } from "../output.ts";
+import { printable, readFormat } from "../output.ts";
 import { StatusLine } from "../status_line.ts";
+import { ArchiveEnd } from "./archive_end.ts";
 
 const STANDARD_INPUT = "-";
 const PREFIX = "Error sending the files";
@@ -21,6 +24,17 @@ export const FILE_FLAG: FlagSpec = {
     "Send this file to the targets whose handler sets 'files'. Write 'NAME=PATH' to send it under a " +
       "different name, or 'NAME=-' to read it from standard input. May be repeated.",
     "file",
+  ),
+  isNeverPayload: true,
+};
+
+export const DROP_FLAG: FlagSpec = {
+  ...flag(
+    "drop",
+    "list",
+    "=NAME",
+    "Remove the file with this name from the targets. Without this flag, a rollout that lacks one of " +
+      "their files is refused. May be repeated.",
   ),
   isNeverPayload: true,
 };
@@ -84,6 +98,27 @@ export async function uploadFiles(
   }
 }
 
+/**
+ * If the `ssh` client of a cancelled job is killed, its input just ends. But sshd closes the output too, which only a
+ * write can show. Call this once the input has been read.
+ * @throws {CommandFailure} if some input came from a pipe, and nobody reads the output.
+ */
+export function checkPipes({ flags, platform: { ui } }: CommandContext, files: readonly NamedInput[]): void {
+  const piped = [
+    ...flags.text("payload-file") === STANDARD_INPUT ? ["the payload"] : [],
+    ...files.filter(({ input }) => input.size === undefined).map(({ name }) => name),
+  ];
+  if (piped.length === 0) return;
+  ui.out(readFormat(flags) === "json" ? "\n" : `Finished reading ${listNames(piped)}\n`);
+  if (ui.isOpen) return;
+  const text = `Nothing was deployed, because the output is closed, so ${
+    listNames(piped)
+  } may have been cut short. Run the command again`;
+  // A failure's message goes to the closed output.
+  ui.err(`${text}\n`);
+  throw new CommandFailure(text);
+}
+
 /** Reads the next part while the agent stores the previous one. */
 async function uploadFile(
   client: RpcClient,
@@ -94,19 +129,38 @@ async function uploadFile(
   let total = 0;
   // The buffer can be reused, because the client copies the request before `ask` returns.
   const buffer = new Uint8Array(PIECE_BYTES);
+  const archive = input.size === undefined ? new ArchiveEnd() : undefined;
   for (let count = PIECE_BYTES; count === PIECE_BYTES;) {
     [count] = await Promise.all([input.read(buffer), sent]);
     total += count;
     sent = client.ask("upload", { name, content: buffer.subarray(0, count) });
     show(total);
+    await Promise.all([archive?.write(buffer.subarray(0, count)), archive && sent]);
   }
   await sent;
+  const format = await archive?.cutFormat();
+  if (format !== undefined) {
+    throw new Error(
+      `the ${format} data for ${name} is incomplete after ${
+        sizeText(total)
+      }. Check the command that writes to the pipe`,
+    );
+  }
   if (input.size === undefined && total === 0) {
     throw new Error(`the pipe for ${name} is empty. Check the command that writes to it`);
   }
   if (input.size !== undefined && (total !== input.size || await input.hasChanged())) {
     throw new Error(`${path} changed while it was being read. Try again once the file is complete`);
   }
+}
+
+/** The agent knows only the files' names, so put the user's paths into the commands that it suggests. */
+export function withTypedFiles(text: string, flags: ParsedFlags): string {
+  const typed = new Map((flags.list("file") ?? []).map((each) => [parseFile(each).name, shellWord(each)]));
+  return text.replace(
+    /-file=([\w.+@%~-]*[\w+@%~-])/g,
+    (all, name) => typed.get(name) ? `-file=${typed.get(name)}` : all,
+  );
 }
 
 function namedPaths(flags: ParsedFlags): Pick<NamedInput, "name" | "path">[] {

@@ -1,9 +1,8 @@
-/** Plans the file transfer for a rollout: which files to use, and which hosts need them. */
+/** Plans the file transfer for a rollout: which hosts need the files, and whether they exist. */
 import { listNames } from "../../base/human_text.ts";
-import { newestSet } from "../file_sets/set_policy.ts";
 import type { SetSearch } from "../file_sets/set_search.ts";
 import type { RolloutPlan } from "../model/progress.ts";
-import { isRollback, type Settings } from "../model/request.ts";
+import type { Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { HostFacts } from "../peers/calls.ts";
@@ -20,53 +19,21 @@ export function receiversOf({ targets, current, wayBack }: RolloutPlan, facts: F
   return targets.filter((member) => facts.get(member)?.takesFiles && !skipped.has(member));
 }
 
-/**
- * Chooses the file set ID. A rollout that specifies no files uses the newest set for its payload, or "" if there is no
- * such set or no target accepts files.
- * @throws {FilesGone} if a rollback needs a set that no live member still has.
- */
-export async function chooseFiles(
-  leader: LeaderContext,
+/** @throws {FilesGone} if a rollback needs a set that no live member still has. */
+export async function checkRollbackFiles(
+  { files: { search } }: LeaderContext,
   settings: Settings,
   plan: RolloutPlan,
   facts: Facts,
-): Promise<string> {
-  const { name, files } = settings;
-  if (!isRollback(settings)) {
-    const isNeeded = files === "" && plan.targets.some((member) => facts.get(member)?.takesFiles);
-    return isNeeded ? await earlierSet(leader, settings, receiversOf(plan, facts)) : files;
-  }
+): Promise<void> {
   const others = plan.wayBack!.others?.filter(({ members }) =>
     members.some((member) => facts.get(member)?.takesFiles)
   );
-  for (const needed of [...receiversOf(plan, facts).length > 0 ? [settings] : [], ...others ?? []]) {
-    if (needed.files === "" || await hasWholeSet(leader.files.search, name, needed)) continue;
-    throw new FilesGone(needed);
+  // A set that `-keep-files` has just made consists of two sets that were checked then.
+  const isNeeded = receiversOf(plan, facts).length > 0 && settings.kept === undefined;
+  for (const needed of [...isNeeded ? [settings] : [], ...others ?? []]) {
+    if (needed.files !== "" && !await hasWholeSet(search, settings.name, needed)) throw new FilesGone(needed);
   }
-  return files;
-}
-
-/**
- * Falls back to the retained set, which new hosts get even if some hosts rolled it back.
- * @throws {Error} if the only other sets were rolled back, unless a running rollout may still supply new files.
- */
-async function earlierSet(
-  { files: { search }, retained, leases }: LeaderContext,
-  { name, version }: Settings,
-  receivers: readonly string[],
-): Promise<string> {
-  const known = await search.knownSets(name, version);
-  const [newest, whole] = [newestSet(known), known.filter(({ isWhole }) => isWhole)];
-  if (newest !== undefined || whole.length === 0) return newest?.id ?? "";
-  const revision = retained.table.valueOf(name)?.revision;
-  const id = revision && (await search.byRevision({ name, version, revision }))?.id;
-  if (whole.some(({ set }) => set.id === id)) return id!;
-  if (receivers.length === 0 || leases.running.some((lease) => lease.name === name)) return "";
-  throw new Error(
-    `The files of ${
-      versionText({ version })
-    } are not reused, because they were rolled back. Send them again with -file`,
-  );
 }
 
 /** True if a live member has all files of a version. */
@@ -81,11 +48,11 @@ export async function hasWholeSet(
 /**
  * Only for dry runs. A real rollout finds this out when its turn comes, because a rollout ahead of it may still supply
  * the files.
- * @throws {Error} if a target needs files, and {@linkcode chooseFiles} found none.
+ * @throws {Error} if a target needs files, and the payload has none.
  */
 export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Facts): void {
   const receivers = receiversOf(plan, facts);
-  if (settings.files !== "" || receivers.length === 0) return;
+  if (settings.files !== "" || settings.someSet !== undefined || receivers.length === 0) return;
   throw new Error(
     `No live member has the files of ${versionText(settings)}, so it would fail on ${
       listNames(receivers)
@@ -100,7 +67,7 @@ export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Fa
  */
 export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts): RolloutPlan {
   const { name, files, retain } = settings;
-  if (files === "" || plan.targets.length === 0 || isRollback(settings)) return plan;
+  if (files === "" || plan.targets.length === 0) return plan;
   const without = plan.targets.filter((member) => !facts.get(member)?.takesFiles);
   if (without.length === plan.targets.length) {
     throw new Error(

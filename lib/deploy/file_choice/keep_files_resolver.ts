@@ -7,23 +7,31 @@ import { shellCommand } from "../../base/shell_command.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base, CommandUpload } from "../file_sets/command_upload.ts";
 import { type RetainedEntry, versionIn } from "../../retained/entry.ts";
-import { goodVersionOf } from "../model/release.ts";
+import { unmeantFiles } from "../file_sets/file_rule.ts";
+import { type Grant, hostList, lineageOf, type Origins } from "../model/origins.ts";
+import { goodVersionOf, isGoodRun } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { originOf, type Revision } from "../../retained/revision.ts";
+import { identityKey, identityOf, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
 import {
-  distinct,
-  identityKey,
-  identityOf,
-  isSameIdentity,
-  type VersionIdentity,
-} from "../model/version_identity.ts";
-import { type DeploymentHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
+  type DeploymentHistory,
+  isForAllHosts,
+  lastRunOf,
+  type MemberHistory,
+  quoted,
+  releasesOf,
+} from "../rollback/history.ts";
 import { Fleet } from "../fleet/fleet.ts";
-import { askHistory, askMember } from "../fleet/histories.ts";
-import { type KeptFilesRule, keptFilesRule } from "./kept_files_rule.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { findMembers } from "../fleet/member_selection.ts";
-import { missingFilesText, otherFilesWarning, type PayloadFiles, payloadFilesOf } from "./payload_files.ts";
+import { type Conflict, refusalText } from "./kept_files_refusal.ts";
+import {
+  missingFilesText,
+  otherFilesWarning,
+  type OwnSet,
+  type PayloadFiles,
+  payloadFilesOf,
+} from "./payload_files.ts";
+import type { TargetFiles } from "./target_files.ts";
 
 /** Every base is compared with every host, so only this many are tried. */
 const BASES_MAX = 16;
@@ -36,121 +44,126 @@ interface BaseOptions {
   readonly own: PayloadFiles;
   /** The base that the client asked for, if any. */
   readonly expected: Base | undefined;
-  readonly refusalOf: KeptFilesRule;
+}
+
+export interface KeptChoice {
+  readonly settings: Settings;
+  /** Undefined if no target has a version with files. */
+  readonly base: Origins | undefined;
+  /** Set if the named files are edits of the base's. They must not replace other contents on a host that is away. */
+  readonly edits?: readonly Grant[];
+  /** The grants that the named files, or the files of a reused payload, take over from earlier commands. */
+  readonly grants: readonly Grant[];
 }
 
 export class KeepFilesResolver {
-  readonly #leader: LeaderContext;
   readonly #upload: CommandUpload;
   readonly #keepFrom: string;
   /**
    * True if the payload initially matched the base's, meaning that the command only changes files, such as a secret.
    */
-  #namesBase = false;
+  #namesBase: boolean | undefined = undefined;
   /** The base of the current file set, if any. */
   #base: Base | undefined = undefined;
 
   /** @param keepFrom see `RolloutRequest`. */
-  constructor(leader: LeaderContext, upload: CommandUpload, keepFrom = "") {
+  constructor(upload: CommandUpload, keepFrom = "") {
     this.#keepFrom = keepFrom;
-    this.#leader = leader;
     this.#upload = upload;
   }
 
   /**
-   * Adds a provisional file set to the settings, so that the transfer can start before the rollout has its lease.
-   * @throws {Error} if the base is ambiguous, unless a running rollout may be the cause.
+   * Chooses the first base whose kept files are meant for all live targets, and makes the new set.
+   * @param requested the revision of the rollout's request, once it has its turn.
+   * @throws {Error} if there is no such base, or if the payload would bring back an earlier version.
    */
-  async atStart(settings: Settings, isDryRun: boolean): Promise<Settings> {
-    const options = await this.#options(settings, undefined);
-    if (options === undefined) return settings;
-    this.#namesBase = options.candidates.some(({ version }) => version === settings.version);
-    const mayWait = !isDryRun && this.#leader.leases.running.some(({ name }) => name === settings.name);
-    // While the base is ambiguous, use none, so that no target receives another target's files.
-    const base = await chooseBase(settings, options).catch((error) =>
-      mayWait ? undefined : Promise.reject(error)
-    );
-    return await this.#withBase(settings, base, options.own);
-  }
-
-  /**
-   * Makes the final choice of base. Call this while holding the lease.
-   * @param requested the revision of the rollout's request.
-   * @returns the same settings object if the base has not changed.
-   * @throws {Error} if the base is ambiguous, or if the payload would bring back an earlier version.
-   */
-  async atTurn(settings: Settings, requested: Revision | undefined): Promise<Settings> {
-    const options = await this.#options(settings, requested);
-    if (options === undefined) throw new Error("No targets remain after the wait. Check 'serf members'");
-    const [present, ...others] = distinct(options.candidates.map(({ version }) => ({ version, files: "" })));
-    if (
-      this.#namesBase && present !== undefined && others.length === 0 && present.version !== settings.version
-    ) {
-      const named = quoted({ version: settings.version, files: "" });
-      throw new Error(
-        `The targets changed from ${named} to ${
-          quoted(present)
-        } while this rollout was waiting. Run it again with the new version`,
-      );
-    }
-    const base = await chooseBase(settings, options);
-    const isSame = isSameIdentity(base, identityOf(this.#base ?? {}));
-    return isSame ? settings : await this.#withBase(settings, base, options.own);
-  }
-
-  /** Queries the members for possible bases. Returns undefined if there are no targets. */
-  async #options(settings: Settings, requested: Revision | undefined): Promise<BaseOptions | undefined> {
-    const { cluster } = this.#leader;
-    const fleet = new Fleet(cluster, settings);
-    const members = await findMembers(cluster, fleet, settings, settings.retain);
-    if (members.targets.length === 0) return undefined;
-    const history = await askHistory(this.#leader, fleet, settings, members);
+  async choose(
+    leader: LeaderContext,
+    fleet: Fleet,
+    settings: Settings,
+    targets: TargetFiles,
+    requested: Revision | undefined,
+  ): Promise<KeptChoice> {
+    const { history } = targets;
+    const { version, namedFiles } = settings;
     const earlier = releasesOf(history).filter(({ revision }) =>
       requested === undefined || isNewer(requested, revision)
     );
-    return {
-      ...await this.#candidates(fleet, settings.name, members.targets),
-      own: payloadFilesOf(history, earlier, settings.version, settings.namedFiles),
-      expected: this.#keepFrom
-        ? runningBase(history, { version: settings.version, files: this.#keepFrom })
-        : undefined,
-      refusalOf: keptFilesRule(this.#leader, settings, history, earlier, this.#keepFrom !== ""),
+    const options = {
+      ...this.#candidates(leader, fleet, history),
+      own: payloadFilesOf(history, earlier, version, [...namedFiles, ...settings.dropped ?? []]),
+      expected: this.#keepFrom ? runningBase(history, { version, files: this.#keepFrom }) : undefined,
     };
+    this.#checkPayload(version, options.candidates);
+    let refusal: string | undefined;
+    for (const [base] of Map.groupBy(basesFor(version, options), identityKey).values().take(BASES_MAX)) {
+      const described = base!.files === "" ? undefined : await targets.describe(base!);
+      const conflict = conflictOf(settings, targets, base!, described?.origins);
+      if (base!.files !== "" && described === undefined) refusal ??= goneText(base!);
+      else if (conflict !== undefined) {
+        refusal ??= refusalText(conflict, settings, history, this.#keepFrom !== "");
+      } else {
+        const isSame = this.#base !== undefined && isSameIdentity(base!, this.#base);
+        const chosen = isSame ? settings : await this.#withBase(leader, settings, base!, options.own);
+        const origins = described?.origins;
+        const grants = this.#keepFrom ? editsOf(origins!, namedFiles) : { grants: grantsOf(history, base!) };
+        return { settings: chosen, base: origins, ...grants };
+      }
+    }
+    throw new Error(refusal);
   }
 
-  async #withBase(
-    { keptWarning: _, ...settings }: Settings,
-    base: Base | undefined,
-    { missingElsewhere }: PayloadFiles,
-  ): Promise<Settings> {
-    const { name, version } = settings;
-    this.#base = base;
-    if (base?.files) {
-      const { id, kept, isUnchanged } = await this.#upload.finishWith(name, version, base);
-      const from = base.version === "" ? base.files : `${base.version}@${base.files}`;
-      const foreign = base.version === version ? [] : missingElsewhere.filter((file) => kept.includes(file));
-      const warning = foreign.length > 0 && { keptWarning: otherFilesWarning(version, foreign, base) };
-      return {
-        ...settings,
-        files: id,
-        kept: { from, names: kept, ...this.#keepFrom && { isUnchanged } },
-        ...warning,
-      };
-    }
+  /** Makes a set of only the named files. */
+  async withoutBase({ keptWarning: _, ...settings }: Settings): Promise<Settings> {
     if (settings.namedFiles.length === 0) {
       throw new Error("The targets have no version to keep files from. Pass the files with -file");
     }
-    return { ...settings, files: await this.#upload.finish(name, version), kept: { from: "", names: [] } };
+    this.#base = undefined;
+    const files = await this.#upload.finish(settings.name, settings.version);
+    return { ...settings, files, kept: { from: "", names: [] } };
   }
 
-  async #candidates(
+  /** @throws {Error} if the command named the targets' payload, and they have moved on to another one since. */
+  #checkPayload(version: string, candidates: readonly Base[]): void {
+    const [present, ...others] = new Set(candidates.map((base) => base.version));
+    this.#namesBase ??= [present, ...others].includes(version);
+    if (!this.#namesBase || present === undefined || others.length > 0 || present === version) return;
+    const [from, to] = [version, present].map((each) => quoted({ version: each, files: "" }));
+    throw new Error(
+      `The targets changed from ${from} to ${to} while this rollout was waiting. Run it again with the new version`,
+    );
+  }
+
+  async #withBase(
+    { files }: LeaderContext,
+    { keptWarning: _, ...settings }: Settings,
+    base: Base,
+    { missingElsewhere }: PayloadFiles,
+  ): Promise<Settings> {
+    const { name, version, dropped = [] } = settings;
+    if (base.files === "") return await this.withoutBase(settings);
+    const list = await files.listOf(name, base);
+    if (list === undefined) throw new Error(goneText(base));
+    const rest = list.files.filter((file) => !dropped.includes(file.name));
+    const { id, kept } = await this.#upload.finishWith(name, version, { ...list, files: rest });
+    const from = base.version === "" ? base.files : `${base.version}@${base.files}`;
+    const foreign = base.version === version ? [] : missingElsewhere.filter((file) => kept.includes(file));
+    this.#base = base;
+    return {
+      ...settings,
+      files: id,
+      kept: { from, names: kept, ...this.#keepFrom && { isUnchanged: id === base.files } },
+      ...foreign.length > 0 && { keptWarning: otherFilesWarning(version, foreign, base) },
+    };
+  }
+
+  #candidates(
+    { retained }: LeaderContext,
     fleet: Fleet,
-    name: string,
-    targets: readonly string[],
-  ): Promise<Pick<BaseOptions, "good" | "candidates">> {
-    const { cluster: { calls }, retained } = this.#leader;
-    const takers = targets.filter((member) => fleet.facts.get(member)?.takesFiles);
-    const answers = await calls.askEach(takers, (member) => this.#goodVersion(fleet, name, member));
+    { name, hosts }: DeploymentHistory,
+  ): Pick<BaseOptions, "good" | "candidates"> {
+    const takers = fleet.members.targets.filter((member) => fleet.facts.get(member)?.takesFiles);
+    const answers = new Map(takers.map((member) => [member, goodBaseOf(fleet, member, hosts.get(member))]));
     const good = [...answers.values()].filter((answer) => typeof answer !== "string");
     const unknown = takers.filter((member) => answers.get(member) === "unknown");
     const value = retained.table.valueOf(name);
@@ -159,30 +172,84 @@ export class KeepFilesResolver {
       value !== undefined && base.version === versionIn(value).version &&
       base.files === fleet.facts.get(base.holder)!.retained?.files
     );
-    return { good, candidates: withValue.length > 0 ? withValue : good };
-  }
-
-  async #goodVersion({ facts }: Fleet, name: string, holder: string): Promise<Base | "none" | "unknown"> {
-    const { good } = facts.get(holder)!;
-    if (good?.files !== undefined) return { ...identityOf(good), holder };
-    // An agent reports a newer retained value as its good version, even if it will never deploy it.
-    const history = await askMember(this.#leader, holder, name, facts.get(holder));
-    if (history === undefined || good !== undefined && history.hasRetained) return "unknown";
-    const success = goodVersionOf(history.runs, undefined);
-    return success === undefined ? "none" : { ...identityOf(success), holder };
+    // A host that has refused the retained files still has its own.
+    const own = [...hosts.values()].flatMap(({ member, runs, takesFiles }) => {
+      const run = runs.findLast(isGoodRun);
+      return takesFiles && run?.files ? { ...identityOf(run), holder: member } : [];
+    });
+    return { good: [...good, ...own], candidates: withValue.length > 0 ? withValue : good };
   }
 }
 
-/** Returns the first base that the rule accepts. @throws {Error} if there is none. */
-async function chooseBase({ version }: Settings, options: BaseOptions): Promise<Base> {
-  const groups = Map.groupBy(basesFor(version, options), identityKey).values();
-  let firstRefusal: string | undefined;
-  for (const [base] of groups.take(BASES_MAX)) {
-    const refusal = await options.refusalOf(base!);
-    if (refusal === undefined) return base!;
-    firstRefusal ??= refusal;
-  }
-  throw new Error(firstRefusal);
+function goodBaseOf(
+  { facts }: Fleet,
+  holder: string,
+  history: MemberHistory | undefined,
+): Base | "none" | "unknown" {
+  const { good } = facts.get(holder)!;
+  if (good?.files !== undefined) return { ...identityOf(good), holder };
+  // An agent reports a newer retained value as its good version, even if it will never deploy it.
+  if (history === undefined || good !== undefined && history.hasRetained) return "unknown";
+  const success = goodVersionOf(history.runs, undefined);
+  return success === undefined ? "none" : { ...identityOf(success), holder };
+}
+
+/** The kept files that would change on a host without being meant for it. Undefined if there are none. */
+function conflictOf(
+  settings: Settings,
+  { hosts, history }: TargetFiles,
+  base: Base | OwnSet,
+  origins: Origins = { files: [], grants: [] },
+): Conflict | undefined {
+  const { version, namedFiles, dropped = [] } = settings;
+  const lost = base.files === "" && hosts.every(({ runs }) => runs.length === 0)
+    ? lostFiles(history, settings)
+    : [];
+  if (lost.length > 0) return { base, files: lost, affected: hosts };
+  const changes = hosts.map((host) => {
+    const isBehind = "names" in base && host.runs.at(-1)?.version !== version;
+    const names = [...namedFiles, ...dropped, ...isBehind ? base.names : []];
+    return { host, files: unmeantFiles(host, { ...base, origins }, [{ kind: "named", names, stamp: 0 }]) };
+  }).filter(({ files }) => files.length > 0);
+  const files = [...new Set(changes.flatMap((change) => change.files))].sort();
+  return files.length === 0 ? undefined : { base, files, affected: changes.map(({ host }) => host) };
+}
+
+function editsOf(base: Origins, names: readonly string[]): Pick<KeptChoice, "edits" | "grants"> {
+  return {
+    edits: names.map((name) => ({ kind: "named", names: [name], stamp: 0, over: lineageOf(base, name).key })),
+    grants: base.grants.filter(({ kind }) => kind === "named")
+      .map((grant) => ({ ...grant, names: grant.names.filter((name) => names.includes(name)) })),
+  };
+}
+
+/** Without a base, the files that the targets' successful releases have sent since the last full one would be lost. */
+function lostFiles(history: DeploymentHistory, { namedFiles, dropped = [] }: Settings): string[] {
+  const releases = releasesOf(history).filter(({ hasSucceeded, namedFiles, targets = [] }) =>
+    hasSucceeded && namedFiles?.length && targets.some((member) => history.hosts.get(member)?.takesFiles)
+  );
+  const names = releases.slice(Math.max(0, releases.findLastIndex(({ keptFrom }) => !keptFrom)))
+    .flatMap((release) => release.namedFiles ?? []);
+  return [...new Set(names).difference(new Set([...namedFiles, ...dropped]))];
+}
+
+/** Reusing a payload completes its last release, for the hosts that both commands select. */
+function grantsOf(history: DeploymentHistory, base: Base | OwnSet): Grant[] {
+  if (!("names" in base)) return [];
+  const { names, release } = base;
+  const isForAll = isForAllHosts(history, release);
+  const away = history.absent.filter((member) =>
+    isForAll || [...release.targets ?? [], ...release.away ?? []].includes(member)
+  );
+  const hosts = isForAll && history.selected === undefined
+    ? undefined
+    : hostList([...away, ...history.hosts.keys()]);
+  return [{ kind: "named", names, stamp: release.revision.stamp, ...hosts !== undefined && { hosts } }];
+}
+
+function goneText(base: Base): string {
+  return `The files of ${base.version}@${base.files} cannot be kept: no live member has them. ` +
+    "Pass all files with -file, and omit -keep-files";
 }
 
 /** The possible bases, best first. @throws {Error} if they would all replace the payload's own files. */

@@ -1,10 +1,10 @@
-/** Explains why `-keep-files` was refused, and how to continue. See kept_files_rule.ts for the rule itself. */
+/** Explains why `-keep-files` was refused, and how to continue. See file_rule.ts for the rule itself. */
 import { ENV_FILE } from "../../base/app_file_names.ts";
 import { listNames } from "../../base/human_text.ts";
-import { shellCommand } from "../../base/shell_command.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
 import type { Base } from "../file_sets/command_upload.ts";
-import { selectionFlags } from "../model/advised_command.ts";
+import type { HostFiles } from "../file_sets/file_rule.ts";
+import { fileFlags, filesText, selectionFlags } from "../model/advised_command.ts";
 import type { KnownRelease } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
@@ -13,15 +13,12 @@ import { concerning, type DeploymentHistory, quoted, Refusal, releasesOf } from 
 import { failureText, reasonsToAvoid, rollbacksOf } from "../rollback/outcomes.ts";
 import { routesOf } from "../rollback/routes.ts";
 import { markLastRelease } from "../rollback/scope.ts";
-import type { HostSet } from "./host_sets.ts";
-import { fileFlags, filesText } from "./payload_files.ts";
 
-/** Keeping the files of `base` would change `files` on the `affected` hosts, which have `sets`. */
-interface Conflict {
+/** Keeping the files of `base` would change `files` on the `affected` hosts. */
+export interface Conflict {
   readonly base: Base;
   readonly files: readonly string[];
-  readonly affected: readonly string[];
-  readonly sets: readonly HostSet[];
+  readonly affected: readonly HostFiles[];
 }
 
 export function refusalText(
@@ -31,19 +28,19 @@ export function refusalText(
   isAppCommand: boolean,
 ): string {
   const { base, files, affected } = conflict;
-  const hosts = listNames(affected.map((each) => history.hosts.has(each) ? each : `${each} (unreachable)`));
+  const hosts = listNames(affected.map(({ member }) => member));
+  const flags = fileFlags(files).join(" ");
   if (base.files === "") {
     return `No live target has a good version with the ${filesText(files)}, which ${hosts} would lose. ` +
-      `Add ${fileFlags(files)}, or omit -keep-files`;
+      `Add ${flags}, or omit -keep-files`;
   }
   const select = "select only hosts that have the same files";
   return [
     `Keeping the files of ${quoted(base)} could change the ${filesText(files)} on ${hosts}`,
     isAppCommand
       ? `With 'serf rollout -keep-files', you can send the ${filesText(files)} too, or ${select}`
-      : `Add ${fileFlags(files)}, or ${select}${settings.retain ? " and omit -retain" : ""}`,
+      : `Add ${flags}, or ${select}${settings.retain ? " and omit -retain" : ""}`,
     ...unfinishedReleaseAdvice(conflict, settings, history),
-    ...pruneAdvice(conflict, history),
   ].join(". ");
 }
 
@@ -56,7 +53,7 @@ function unfinishedReleaseAdvice(
   const release = concerning(history, releasesOf(history)).at(-1);
   if (release === undefined || !isCause(release, conflict)) return [];
   const version = identityOf(release);
-  const members = [...history.hosts.keys(), ...conflict.affected];
+  const members = [...history.hosts.keys()];
   const failures = reasonsToAvoid(history, version, members).filter(({ kind }) => kind === "failed");
   if (failures.length === 0) return [];
   // Repeating a canary would leave the hosts as different as they are now.
@@ -78,8 +75,8 @@ function unfinishedReleaseAdvice(
 }
 
 /** True if one side of the conflict has the release's set, and the release did not merely keep the files in question. */
-function isCause(release: KnownRelease, { base, files, sets }: Conflict): boolean {
-  return [base, ...sets].some((set) => set.files === release.files) &&
+function isCause(release: KnownRelease, { base, files, affected }: Conflict): boolean {
+  return [base, ...affected.map(({ runs }) => runs.at(-1))].some((set) => set?.files === release.files) &&
     (!release.keptFrom || files.every((file) => release.namedFiles?.includes(file)));
 }
 
@@ -95,14 +92,4 @@ function rollbackTarget(history: DeploymentHistory): VersionIdentity | undefined
     if (error instanceof Refusal) return undefined;
     throw error;
   }
-}
-
-/** Pruning helps only if every affected host is down. */
-function pruneAdvice({ affected }: Conflict, { hosts, unanswered }: DeploymentHistory): string[] {
-  const [name, ...others] = affected;
-  if (name === undefined || affected.some((member) => hosts.has(member) || unanswered.includes(member))) {
-    return [];
-  }
-  const rest = others.length === 0 ? "" : `, and likewise for ${listNames(others)}`;
-  return [`If ${name} is gone for good, run \`${shellCommand("serf force-leave -prune", { name })}\`${rest}`];
 }

@@ -1,7 +1,7 @@
 /** Stops `-keep-files` from mixing versions, such as redeploying v1 with the archive that was sent for v2. */
 import { isFileName } from "../../transfer/file_set.ts";
-import { listNames } from "../../base/human_text.ts";
 import type { Base } from "../file_sets/command_upload.ts";
+import { fileFlags, filesText } from "../model/advised_command.ts";
 import { belongsTo, type KnownRelease } from "../model/release.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted, wasTarget } from "../rollback/history.ts";
@@ -52,7 +52,7 @@ export function payloadFilesOf(
 
 export function missingFilesText(version: string, missing: readonly string[]): string {
   const [payload, files] = [quoted({ version, files: "" }), filesText(missing)];
-  const flags = fileFlags(missing);
+  const flags = fileFlags(missing).join(" ");
   return `${payload} was sent with its own ${files}, which -keep-files would take from another version. Add ${flags}`;
 }
 
@@ -67,14 +67,4 @@ export function otherFilesWarning(version: string, missing: readonly string[], b
 function unnamedFiles(releases: readonly KnownRelease[], named: readonly string[]): string[] {
   const names = new Set(releases.flatMap(({ namedFiles = [] }) => namedFiles));
   return [...names].filter((name) => isFileName(name) && !named.includes(name)).sort();
-}
-
-/** For example, `files app and env`. */
-export function filesText(names: readonly string[]): string {
-  return `${names.length === 1 ? "file" : "files"} ${listNames(names)}`;
-}
-
-/** For example, `-file=app -file=env`. */
-export function fileFlags(names: readonly string[]): string {
-  return names.map((name) => `-file=${name}`).join(" ");
 }

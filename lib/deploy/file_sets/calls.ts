@@ -2,10 +2,11 @@
 import { FLAG, listOf, NUMBER, objectOf, type Of, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../transfer/file_set.ts";
 import { REVISION_FIELD } from "../../retained/revision.ts";
+import { ORIGINS, SENT_SET } from "../model/origins.ts";
 
 /** A file set that a member has used to deploy a version. */
 const KNOWN_SET = objectOf({
-  set: FILE_SET,
+  set: SENT_SET,
   /** The stamp of the set's last run, or of the run that rolled it back. */
   stamp: NUMBER,
   isTakenBack: FLAG,
@@ -23,10 +24,18 @@ export const FIND = {
   /**
    * `match` is the set with the given `id`. Without an `id`, it is the set deployed at `revision`, and may be empty.
    */
-  reply: objectOf({ match: storedAs("placed", FILE_SET), sets: listOf(KNOWN_SET) }, ["match"]),
+  reply: objectOf({ match: storedAs("placed", SENT_SET), sets: listOf(KNOWN_SET) }, ["match"]),
 };
 export type FindRequest = Of<typeof FIND.request>;
 export type FindReply = Of<typeof FIND.reply>;
+
+/** Gives a target the origins of a set whose rollout has succeeded. Idempotent. */
+export const CONFIRM = {
+  kind: "files-confirm",
+  request: objectOf({ name: TEXT, id: TEXT, revision: REVISION_FIELD, origins: ORIGINS }),
+  reply: objectOf({}),
+  isOptional: true,
+};
 
 /** Asks whether a member has all or part of a file set. */
 export const HOLDS = {

@@ -53,7 +53,8 @@ export class CatchUpPrefetcher {
     for (let pauseMs = RETRY_MS_MIN; !this.#isClosed; pauseMs = Math.min(RETRY_MS_MAX, 2 * pauseMs)) {
       const failure = await this.files.prepare(count);
       if (this.#isClosed) return;
-      this.isReady = failure === "";
+      // Waiting doesn't help against a refusal, so let the run record it.
+      this.isReady = failure === "" || this.files.isRefused;
       if (this.isReady) return onChanged();
       // Ignore numbers when comparing failures, because the amount of free disk space changes constantly.
       if (failure.replace(/\d/g, "") !== last.replace(/\d/g, "")) onFailure(failure);

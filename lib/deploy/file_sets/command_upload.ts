@@ -2,7 +2,6 @@
  * Receives the files that a client uploads for a rollout. The files are kept until the client has disconnected and the
  * rollout has finished.
  */
-import { errorText } from "../../base/error_text.ts";
 import type { FileList } from "../../transfer/file_list.ts";
 import type { FileSet, NamedSize } from "../../transfer/file_set.ts";
 import type { Claim } from "../../transfer/file_sets.ts";
@@ -70,22 +69,12 @@ export class CommandUpload {
   }
 
   /**
-   * Like {@linkcode finish}, but also includes the remaining files from `base`. This agent fetches only their file
-   * list, not their contents.
-   * @returns the set ID, the names of the files kept from the base, and whether the set equals the base.
+   * Like {@linkcode finish}, but also includes the remaining files from a list, whose contents this agent doesn't fetch.
+   * @returns the set ID, and the names of the files kept from the list.
    */
-  async finishWith(
-    name: string,
-    version: string,
-    base: Base,
-  ): Promise<{ id: string; kept: string[]; isUnchanged: boolean }> {
-    const { list, digest } = await this.#fetchList(name, base).catch((error) => {
-      const failure = `The files of ${base.version}@${base.files} cannot be kept: ${errorText(error)}`;
-      throw new Error(`${failure}. Pass all files with -file, and omit -keep-files`);
-    });
-    const { set } = await this.#makeSet(name, version, list);
-    const kept = (await this.#upload).keptOf(list).map((file) => file.name);
-    return { id: set.id, kept, isUnchanged: set.digest === digest };
+  async finishWith(name: string, version: string, base: FileList): Promise<{ id: string; kept: string[] }> {
+    const { set } = await this.#makeSet(name, version, base);
+    return { id: set.id, kept: (await this.#upload).keptOf(base).map((file) => file.name) };
   }
 
   close(): void {
@@ -107,16 +96,5 @@ export class CommandUpload {
     this.#isOver = true;
     await claim.loaded;
     return claim;
-  }
-
-  async #fetchList(
-    name: string,
-    { version, files: id, holder }: Base,
-  ): Promise<{ list: FileList; digest: string }> {
-    const set = await this.#search.byId({ name, version, id }, holder);
-    if (set === undefined) throw new Error("no live member has them");
-    const list = await this.#claims.fetchList(set, holder);
-    if (list === undefined) throw new Error("no live member has sent them");
-    return { list, digest: set.digest };
   }
 }

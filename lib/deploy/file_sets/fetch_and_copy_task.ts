@@ -5,12 +5,14 @@
 import { NO_FILE_SOURCE } from "../../base/recognized_texts.ts";
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";
-import { type FileSet, filesText } from "../../transfer/file_set.ts";
+import { filesText } from "../../transfer/file_set.ts";
 import type { Claim } from "../../transfer/file_sets.ts";
 import type { PrivateCopy } from "../../transfer/private_copy.ts";
 import { waitAtMost } from "../../support/timing.ts";
+import type { SentSet } from "../model/origins.ts";
 import { STALL_MS } from "./calls.ts";
 import { unlessEmpty } from "./empty_set.ts";
+import { UnmeantFiles } from "./set_admission.ts";
 
 const POLL_MS = 1_000;
 /** If no piece arrives for this long, users are told that the transfer has stalled. */
@@ -19,6 +21,8 @@ const QUIET_MS = 10_000;
 export class FetchAndCopyTask {
   /** True once a handler has taken a copy. */
   isUsed = false;
+  /** True if the last attempt failed because the files are not meant for this host. */
+  isRefused = false;
   readonly #clock: Clock;
   readonly #claimSet: () => Promise<Claim | undefined>;
   readonly #advice: string;
@@ -52,7 +56,7 @@ export class FetchAndCopyTask {
   }
 
   /** The run's file set. Undefined until it is found, or if the version has no files. */
-  get set(): FileSet | undefined {
+  get set(): SentSet | undefined {
     return unlessEmpty(this.#claim?.set);
   }
 
@@ -96,6 +100,7 @@ export class FetchAndCopyTask {
   }
 
   async #copy(): Promise<string> {
+    this.isRefused = false;
     try {
       this.#claim ??= await this.#claimSet();
       if (this.#claim === undefined) {
@@ -104,6 +109,7 @@ export class FetchAndCopyTask {
       if (!this.#isClosed) this.#unused.push(await this.#claim.copy());
       return "";
     } catch (error) {
+      this.isRefused = error instanceof UnmeantFiles;
       return errorText(error);
     } finally {
       if (this.#isClosed) this.close();

@@ -1,6 +1,6 @@
 /** Gives each handler its own copy of a deployment's files. Nothing is downloaded until a handler needs the files. */
-import type { FileSet } from "../../transfer/file_set.ts";
 import type { HandlerFiles } from "../../handlers/script_queue.ts";
+import type { SentSet } from "../model/origins.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import type { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
 
@@ -27,13 +27,18 @@ export class HandlerCopyProvider {
   }
 
   /** The run's file set. Undefined until it is found. */
-  get set(): FileSet | undefined {
+  get set(): SentSet | undefined {
     return this.#files?.set;
   }
 
   /** Why the files are not arriving, or "" if nothing is wrong. */
   get fault(): string {
     return this.#files?.fault ?? "";
+  }
+
+  /** True if the files are not meant for this host. */
+  get isRefused(): boolean {
+    return this.#files?.isRefused ?? false;
   }
 
   /** Makes `count` copies in advance. @returns the failure, or "". */

@@ -8,7 +8,10 @@
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
+import type { Of } from "../../base/schema.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
+import type { Tags } from "../../checks/check_spec.ts";
+import { fitting } from "../../peers/peer_calls.ts";
 import { sleep } from "../../support/timing.ts";
 import type { FileList } from "../../transfer/file_list.ts";
 import type { FileSet } from "../../transfer/file_set.ts";
@@ -19,23 +22,26 @@ import type { Serf } from "../../serf/serf.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { type RetainedEntry, versionIn } from "../../retained/entry.ts";
 import { deploymentText } from "../model/labels.ts";
+import { isValidOrigins, type SentSet } from "../model/origins.ts";
 import type { Settings } from "../model/request.ts";
-import { isOrdered, isSameRevision, originOf, type Revision } from "../../retained/revision.ts";
+import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { Cluster } from "../peers/cluster.ts";
+import { begunRuns } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../../retained/retained_values.ts";
 import { CatchUpPrefetcher } from "./catch_up_prefetcher.ts";
-import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
+import { CHANGES, CONFIRM, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { type Base, CommandUpload } from "./command_upload.ts";
 import { CopyUsers } from "./copy_users.ts";
-import { EMPTY_SET, isEmptySet, unlessEmpty } from "./empty_set.ts";
+import { isEmptySet, unlessEmpty } from "./empty_set.ts";
 import { FileClaims } from "./file_claims.ts";
 import { FileDistribution } from "./file_distribution.ts";
 import { Offers } from "./offers.ts";
 import { type FileSupport, openSets } from "./open_store.ts";
 import { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
+import { admitSet } from "./set_admission.ts";
 import { firstOfEachSet, usesOf } from "./set_policy.ts";
 import { SetRetention } from "./set_retention.ts";
 import { SetSearch } from "./set_search.ts";
@@ -43,6 +49,7 @@ import { ValueSets } from "./value_sets.ts";
 
 /** A FIND reply lists this many of a version's newest sets, plus any older sets that the host still has. */
 const KNOWN_MAX = 8;
+const KNOWN_BYTES_MAX = 32_000;
 const REJOIN_TRIES = 15;
 const REJOIN_PAUSE_MS = 2_000;
 
@@ -57,6 +64,8 @@ export interface LocalSetManagerOptions {
   readonly logger: Logger;
   /** The handlers that match a rollout of this event. */
   handlersOf(name: string): readonly EventHandler[];
+  /** The tags that this host's health checks give it for deployments. */
+  serviceTags(): Tags;
   /** Called when a catch-up's files become ready or overdue. */
   onChanged(): void;
 }
@@ -101,6 +110,10 @@ export class LocalSetManager {
       (set) => ({ isWhole: this.#hasWhole(set), hasPart: this.sets?.hasPart(set) ?? false }),
     );
     calls.serve(CHANGES, ({ name, id }) => ({ names: this.#changedNames(name, id) }));
+    calls.serve(CONFIRM, (request) => {
+      this.#confirm(request);
+      return {};
+    });
     calls.serve(OFFER, (offer) => this.#offers.answer(offer));
     // Deferred because the owner cannot look up handlers until its own constructor has returned.
     queueMicrotask(() => this.#start());
@@ -167,14 +180,21 @@ export class LocalSetManager {
     return new FileDistribution(cluster, { id, name, from: serf.localMember().name }, findSet);
   }
 
+  /** Call this before accepting new files from a client. @throws {Error} if any host could fetch them. */
+  checkPrivate(): void {
+    if (!this.#isOpen || this.#options.support.allowsUnencrypted) return;
+    throw new Error(
+      "gossip encryption is not enforced, so any host that joins could read the files. Set encrypt_key on all " +
+        "agents or, on a private network, set allow_unencrypted_files on this one",
+    );
+  }
+
   /**
    * Warns if gossip encryption is not enforced. Anyone who can start a rollout can run code through a handler that sets
    * `files`. Without encryption, that means every host on the network.
    */
   warnIfOpen(handlers: readonly EventHandler[]): void {
-    const { serf, support: { transport } } = this.#options;
-    if (serf.memberlist.keyring?.verifyIncoming || isLoopback(transport.bound.ip)) return;
-    if (!handlers.some(({ files }) => files)) return;
+    if (!this.#isOpen || !handlers.some(({ files }) => files)) return;
     const effect = "any host that can reach this agent can read its files and send it files to run";
     this.#warn(`A handler sets 'files', but gossip encryption is not enforced: ${effect}. Set encrypt_key`);
   }
@@ -220,7 +240,7 @@ export class LocalSetManager {
   /**
    * Associates a file set with the deployment at this revision, and so with any retained value at the same revision.
    */
-  linkSet(name: string, revision: Revision, set: FileSet): void {
+  linkSet(name: string, revision: Revision, set: SentSet): void {
     this.#valueSets.add(name, revision, set);
     void this.#options.extras.save();
   }
@@ -229,10 +249,10 @@ export class LocalSetManager {
    * Keeps the file set of a rollout that succeeded here without using it, for example because of `only_if`. If the
    * rollout is retained, other hosts may later need to fetch the set from this host.
    */
-  keepSetOfSkippedRun({ name, revision, files = "" }: RunRequest): void {
+  keepSetOfSkippedRun({ name, revision, files = "", origins }: RunRequest): void {
     const set = this.#claims.claimed(files);
     if (set === undefined || this.#copiesFor(name) === 0) return;
-    this.linkSet(name, revision!, set);
+    this.linkSet(name, revision!, { ...set, ...origins && { origins } });
     this.#offers.keepUntilExpiry(set);
   }
 
@@ -265,11 +285,11 @@ export class LocalSetManager {
 
   #newFiles(request: RunRequest): FetchAndCopyTask {
     const claim = async () => {
-      let set = await this.#resolve(request);
+      let set = await this.#admit(request);
       // An event from before a restart is due before the agent has found the members that have its files.
       for (let tries = request.isRestored ? REJOIN_TRIES : 0; set === undefined && tries > 0; tries--) {
         await sleep(this.#options.cluster.clock, REJOIN_PAUSE_MS);
-        set = await this.#resolve(request);
+        set = await this.#admit(request);
       }
       if (set === undefined) return undefined;
       if (isEmptySet(set)) return this.#claims.claimEmptySet();
@@ -282,30 +302,41 @@ export class LocalSetManager {
     return new FetchAndCopyTask(this.#options.cluster.clock, claim, advice);
   }
 
-  /**
-   * Finds the file set for a run. In a rollout, the leader specifies the set's ID. A catch-up to a rollout accepts only
-   * that rollout's set, because the same payload with different files is a different version. A plain event can fall
-   * back to the newest set for its payload.
-   */
-  async #resolve(
-    { trigger, name, payload, revision, files, from, intent }: RunRequest,
-  ): Promise<FileSet | undefined> {
-    if (intent === "rollback" && !files) return EMPTY_SET;
-    const request = {
-      name,
-      version: versionIn({ payload }).version,
-      ...isOrdered(revision) && { revision: revision! },
-    };
+  async #admit(request: RunRequest): Promise<SentSet | undefined> {
+    const { cluster: { clock }, records, retained, serf, serviceTags } = this.#options;
+    const { name } = request;
+    const self = serf.localMember();
+    const value = retained.table.valueOf(name);
+    const retainedSet = this.#retainedSet(name);
     if (this.#keepsSets()) await this.#claims.open();
-    if (files) return await this.search.byId({ ...request, id: files }, from);
-    const isOfRollout = trigger === "catch-up" && originOf(revision!) === "rollout";
-    const set = await (isOfRollout ? this.search.byRevision(request) : this.search.forEvent(request));
-    if (set !== undefined && trigger === "catch-up") this.linkSet(name, revision!, set);
-    return set;
+    return await admitSet({
+      clock,
+      records,
+      search: this.search,
+      self: { name: self.name, tags: new Map([...self.tags, ...serviceTags()]) },
+      retained: retainedSet && { files: retainedSet.id, revision: value!.revision },
+      isRetained: isSameRevision(value?.revision, request.revision),
+      listOf: (set) => this.listOf(name, set),
+      onRetainedSet: (set) => this.linkSet(name, request.revision!, set),
+    }, request);
+  }
+
+  /** Answers {@linkcode CONFIRM}. */
+  #confirm({ name, id, revision, origins }: Of<typeof CONFIRM.request>): void {
+    if (!isValidOrigins(origins)) return;
+    const { records } = this.#options;
+    const last = begunRuns(records.of(name)).at(-1);
+    const linked = this.#valueSets.at(name, revision);
+    if (linked?.id === id) this.#valueSets.put(name, revision, { ...linked, origins });
+    for (const run of records.of(name).runs) {
+      if (run.files?.id !== id || run !== last && !isSameRevision(run.revision, revision)) continue;
+      records.put(records.of(name), { ...run, files: { ...run.files, origins } });
+    }
+    void this.#options.extras.save();
   }
 
   /** The set of the deployment with this revision, if this host knows it. */
-  #setAt(name: string, revision: Revision | undefined): FileSet | undefined {
+  #setAt(name: string, revision: Revision | undefined): SentSet | undefined {
     const run = this.#options.records.of(name).runs.findLast((run) =>
       run.files && isSameRevision(run.revision, revision)
     );
@@ -317,12 +348,12 @@ export class LocalSetManager {
     const uses = usesOf(this.#options.records.markedRuns(name)).filter((use) => use.version === version);
     const match = id === undefined
       ? this.#setAt(name, revision)
-      : this.#claims.claimed(id) ?? uses.find(({ set }) => set.id === id)?.set;
+      : uses.findLast(({ set }) => set.id === id)?.set ?? this.#claims.claimed(id);
     const sets = firstOfEachSet(uses.reverse()).filter(({ set }, index) =>
       index < KNOWN_MAX || this.#hasWhole(set)
     )
       .map(({ set, stamp, isTakenBack }) => ({ set, stamp, isTakenBack, isWhole: this.#hasWhole(set) }));
-    return { ...match && { match }, sets };
+    return { ...match && { match }, sets: fitting(sets, KNOWN_BYTES_MAX) };
   }
 
   /** Answers {@linkcode CHANGES}. @returns an empty list if this host does not have both sets. */
@@ -359,6 +390,12 @@ export class LocalSetManager {
     for (const path of await support.platform.removeAbandonedFiles?.() ?? []) {
       logger.log(LogLevel.info, `agent: Deleted ${path}, which held files left behind by a killed agent`);
     }
+  }
+
+  /** True if other hosts can reach this agent without a key, or can read what it sends. */
+  get #isOpen(): boolean {
+    const { serf: { memberlist: { keyring } }, support: { transport } } = this.#options;
+    return !(keyring?.verifyIncoming && keyring.verifyOutgoing) && !isLoopback(transport.bound.ip);
   }
 
   /** Each handler with `files` gets a copy of its own. */

@@ -25,6 +25,8 @@ export interface FileSupport {
   readonly setBytesMax: number;
   /** How many earlier versions to keep files for, per event name. */
   readonly versionsKept: number;
+  /** True if this agent may send new files to a cluster that any host can join. */
+  readonly allowsUnencrypted: boolean;
 }
 
 interface StoreOwner {

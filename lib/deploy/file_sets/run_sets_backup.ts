@@ -5,7 +5,7 @@
  * Without a backup, the agent would then delete files that are still needed.
  */
 import { parseJson } from "../../base/json.ts";
-import { listOf, NUMBER, objectOf, readStored, TEXT } from "../../base/schema.ts";
+import { listOf, NUMBER, objectOf, readStored, TEXT, toStored } from "../../base/schema.ts";
 import { FILE_SET, isValidSet } from "../../transfer/file_set.ts";
 import type { Records } from "../records/records.ts";
 
@@ -16,7 +16,7 @@ export function backupOfSets(records: Records): string {
   const sets = records.all.flatMap(({ name, runs }) =>
     runs.flatMap(({ id, atMs, files }) => files ? { name, id, atMs, files } : [])
   );
-  return JSON.stringify(sets);
+  return JSON.stringify(toStored(RUN_SETS, sets));
 }
 
 /** Restores missing file sets to the recorded runs from the backup. */

@@ -1,11 +1,13 @@
 /** Decides which deployment files a host keeps, and which files to use when a deployment does not specify any. */
 import type { FileSet } from "../../transfer/file_set.ts";
+import { inheritedOrigins } from "../model/inherited_origins.ts";
+import type { SentSet } from "../model/origins.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
 import type { KnownSet } from "./calls.ts";
 
 /** A recorded run with files. */
 export interface SetUse {
-  readonly set: FileSet;
+  readonly set: SentSet;
   readonly version: string;
   readonly isOk: boolean;
   /** See {@linkcode KnownSet}. */
@@ -48,13 +50,21 @@ export function requiredSets(uses: readonly SetUse[]): FileSet[] {
 }
 
 /**
- * Returns the newest set that some member has in full and that was not rolled back. If members disagree about a
+ * Returns the sets that some member has in full and that were not rolled back, newest first. If members disagree about a
  * rollback, the report with the highest stamp wins.
+ * @param spared the IDs of sets that count even if they were rolled back on some hosts.
  */
-export function newestSet(known: readonly KnownSet[]): FileSet | undefined {
-  const whole = new Set(known.filter(({ isWhole }) => isWhole).map(({ set }) => set.digest));
+export function reusableSets(
+  known: readonly KnownSet[],
+  spared: readonly (string | undefined)[] = [],
+): SentSet[] {
   const latest = known.toSorted((a, b) => b.stamp - a.stamp || Number(b.isTakenBack) - Number(a.isTakenBack));
-  return firstOfEachSet(latest).find(({ set, isTakenBack }) => !isTakenBack && whole.has(set.digest))?.set;
+  return [...Map.groupBy(latest, ({ set }) => set.digest).values()].flatMap((same) => {
+    const { set, isTakenBack } = same[0]!;
+    if (isTakenBack && !spared.includes(set.id) || !same.some(({ isWhole }) => isWhole)) return [];
+    const sources = same.flatMap((each) => each.set.origins ?? []);
+    return sources.length === 0 ? set : { ...set, origins: inheritedOrigins(sources[0]!, sources) };
+  });
 }
 
 export function firstOfEachSet<T extends { readonly set: FileSet }>(items: readonly T[]): T[] {

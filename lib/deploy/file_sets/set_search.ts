@@ -4,18 +4,19 @@
  */
 import { shuffle } from "../../base/sampling.ts";
 import { peersOf } from "../../peers/roster.ts";
-import { type FileSet, isValidSet } from "../../transfer/file_set.ts";
+import type { FileSet } from "../../transfer/file_set.ts";
+import { isValidSentSet, type SentSet } from "../model/origins.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { PeerCall } from "../../peers/peer_calls.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./calls.ts";
 import { isEmptySet } from "./empty_set.ts";
-import { newestSet } from "./set_policy.ts";
+import { reusableSets } from "./set_policy.ts";
 
 /** How many members to ask in the first wave. Each later wave is twice as large. */
 const FIRST_WAVE = 8;
 /** Maximum number of random members to ask in a search that the caller will retry. */
 const REPEATED_MAX = 120;
-/** The search for a plain event's set stops once this many members have replied with a set. The newest set wins. */
+/** The search for a plain event's set stops once this many members have replied with a set. */
 const REPLIES_ENOUGH = 32;
 const HOLDERS_MAX = 8;
 
@@ -30,21 +31,27 @@ export class SetSearch {
    * Asks a random sample of members for the set deployed at the requested revision. Returns the empty set only if none
    * of them knows another, because some hosts may roll back to a payload with files and others without.
    */
-  async byRevision(request: FindRequest): Promise<FileSet | undefined> {
-    const isEnough = (replies: readonly FindReply[]) => exactMatchIn(replies) !== undefined;
+  async byRevision(request: FindRequest): Promise<SentSet | undefined> {
+    // A member that missed the end of the rollout, or runs the previous release, lacks the newest origins.
+    const isConfirmed = ({ origins }: SentSet) =>
+      origins?.grants.some(({ stamp }) => stamp >= request.revision!.stamp);
     const members = this.#members().slice(0, REPEATED_MAX);
-    const replies = [...(await this.#ask(FIND, request, members, isEnough)).values()];
-    return exactMatchIn(replies) ?? replies.flatMap(({ match }) => match ?? []).find(isEmptySet);
+    const replies = [
+      ...(await this.#ask(FIND, request, members, (all) => matchesIn(all).some(isConfirmed))).values(),
+    ];
+    const matches = matchesIn(replies);
+    return matches.find(isConfirmed) ?? matches.find(({ origins }) => origins) ?? matches[0] ??
+      replies.flatMap(({ match }) => match ?? []).find(isEmptySet);
   }
 
   /**
    * Finds the set with the requested ID.
    * @param likely a member that probably has the set. It is asked right after the local member.
    */
-  async byId(request: FindRequest, likely: string): Promise<FileSet | undefined> {
+  async byId(request: FindRequest, likely: string): Promise<SentSet | undefined> {
     const { roster, calls } = this.#cluster;
     const isNamed = ({ match }: FindReply) =>
-      match !== undefined && match.id === request.id && isValidSet(match);
+      match !== undefined && match.id === request.id && isValidSentSet(match);
     for (const member of [roster.localMember().name, likely]) {
       const reply = await calls.ask(member, FIND, request);
       if (reply !== undefined && isNamed(reply)) return reply.match;
@@ -53,14 +60,13 @@ export class SetSearch {
     return [...replies.values()].find(isNamed)?.match;
   }
 
-  /** Finds the set that other hosts used for this deployment, falling back to the newest set for the version. */
-  async forEvent(request: FindRequest): Promise<FileSet | undefined> {
+  /** Finds the version's sets, and the one that another host has used for this deployment, if any. */
+  async forEvent(request: FindRequest): Promise<{ match: SentSet | undefined; known: KnownSet[] }> {
     const isEnough = (replies: readonly FindReply[]) =>
-      exactMatchIn(replies) !== undefined ||
       replies.filter(({ sets }) => sets.length > 0).length >= REPLIES_ENOUGH &&
-        newestSet(knownIn(replies)) !== undefined;
+      reusableSets(knownIn(replies)).length > 0;
     const replies = [...(await this.#ask(FIND, request, this.#members(), isEnough)).values()];
-    return exactMatchIn(replies) ?? newestSet(knownIn(replies));
+    return { match: matchesIn(replies)[0], known: knownIn(replies) };
   }
 
   /** Asks every member which sets it knows for a version. */
@@ -120,10 +126,10 @@ export class SetSearch {
   }
 }
 
-function exactMatchIn(replies: readonly FindReply[]): FileSet | undefined {
-  return replies.find(({ match }) => match !== undefined && isValidSet(match))?.match;
+function matchesIn(replies: readonly FindReply[]): SentSet[] {
+  return replies.flatMap(({ match }) => match ?? []).filter(isValidSentSet);
 }
 
 function knownIn(replies: readonly FindReply[]): KnownSet[] {
-  return replies.flatMap(({ sets }) => sets).filter(({ set }) => isValidSet(set));
+  return replies.flatMap(({ sets }) => sets).filter(({ set }) => isValidSentSet(set));
 }

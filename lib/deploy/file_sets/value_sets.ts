@@ -6,14 +6,15 @@
  * cannot be used either, because old records are eventually discarded.
  */
 import { listOf, objectOf, type Of, toStored } from "../../base/schema.ts";
-import { FILE_SET, type FileSet, isValidSet } from "../../transfer/file_set.ts";
+import { isValidSet } from "../../transfer/file_set.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { isSameRevision, type Revision, REVISION_FIELD } from "../../retained/revision.ts";
 import { VALUES_MAX } from "../../retained/retained_table.ts";
+import { SENT_SET, type SentSet } from "../model/origins.ts";
 import { isEmptySet } from "./empty_set.ts";
 
 const PREFIX = "files of ";
-const SETS_BY_REVISION = listOf(objectOf({ revision: REVISION_FIELD, set: FILE_SET }));
+const SETS_BY_REVISION = listOf(objectOf({ revision: REVISION_FIELD, set: SENT_SET }));
 /** Enough for every retained value, plus the same number of rollouts that are not retained yet. */
 const NAMES_MAX = 2 * VALUES_MAX;
 
@@ -39,14 +40,19 @@ export class ValueSets {
     }
   }
 
-  at(name: string, revision: Revision | undefined): FileSet | undefined {
+  at(name: string, revision: Revision | undefined): SentSet | undefined {
     return this.#byName.get(name)?.find((each) => isSameRevision(each.revision, revision))?.set;
   }
 
-  add(name: string, revision: Revision, set: FileSet): void {
-    if (this.at(name, revision) !== undefined) return;
+  add(name: string, revision: Revision, set: SentSet): void {
+    if (this.at(name, revision) === undefined) this.put(name, revision, set);
+  }
+
+  put(name: string, revision: Revision, set: SentSet): void {
     const retained = this.#retainedRevision(name);
-    const kept = (this.#byName.get(name) ?? []).filter((each) => isSameRevision(each.revision, retained));
+    const kept = (this.#byName.get(name) ?? []).filter((each) =>
+      isSameRevision(each.revision, retained) && !isSameRevision(each.revision, revision)
+    );
     // Delete first, to keep the map ordered by last change.
     this.#byName.delete(name);
     this.#byName.set(name, [...kept, { revision, set }]);

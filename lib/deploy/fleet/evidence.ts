@@ -53,10 +53,10 @@ export interface TargetProgress {
   /** True if an earlier attempt at this rollback broke the host, and the restored version has yet to work anywhere. */
   readonly wasBrokenByRollback?: boolean;
   /**
-   * For rollbacks: `isStranded` is true if the host has no version to return to. `destination` is set if the host
+   * For rollbacks: `stranded` says why the host has no version to return to. `destination` is set if the host
    * returns to a different version from the one in the settings.
    */
-  readonly isStranded?: boolean;
+  readonly stranded?: string;
   readonly destination?: VersionIdentity & { readonly payload: string };
 }
 

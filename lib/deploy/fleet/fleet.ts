@@ -23,6 +23,17 @@ const REFRESHED_MAX = 16;
 
 type RolloutSubject = { readonly name: string; readonly version: string; readonly files?: string };
 
+/** The result of applying a rollout's filters to the member list. */
+export interface SelectedMembers {
+  /** Sorted by name. */
+  readonly all: readonly MemberRecord[];
+  readonly selected: readonly MemberRecord[];
+  /** The members with a handler, inside and outside the selection respectively. Only members that were asked count. */
+  readonly targets: readonly string[];
+  readonly outside: readonly string[];
+  readonly warnings: readonly string[];
+}
+
 /** The decoded metadata of a live member. */
 type Gossip = Pick<MemberRecord, "tags" | "copies">;
 const GONE: Gossip = { tags: new Map(), copies: [] };
@@ -30,6 +41,8 @@ const GONE: Gossip = { tags: new Map(), copies: [] };
 export class Fleet implements LeaseChannel {
   /** Each member's latest reply. */
   readonly facts = new Map<string, HostFacts>();
+  /** The result of the last {@linkcode findMembers}. */
+  members: SelectedMembers = { all: [], selected: [], targets: [], outside: [], warnings: [] };
   readonly #cluster: Cluster;
   #request: RolloutSubject;
   /**
@@ -47,7 +60,7 @@ export class Fleet implements LeaseChannel {
     this.#request = { name, version, ...files && { files } };
   }
 
-  /** Used by `-keep-files`. Replies that are already stored still refer to the previous file set. */
+  /** Replies that are already stored still refer to the previous file set. */
   setFiles(files: string): void {
     this.#request = { ...this.#request, files };
   }

@@ -12,10 +12,9 @@ import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { HISTORY, type HostFacts, PAYLOAD } from "../peers/calls.ts";
 import { askTwice } from "../../peers/peer_calls.ts";
 import { type DeploymentHistory, type MemberHistory, quoted, withLateCatchUps } from "../rollback/history.ts";
-import type { Fleet } from "./fleet.ts";
+import type { Fleet, SelectedMembers } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { withLostFiles } from "./lost_files.ts";
-import type { SelectedMembers } from "./member_selection.ts";
 
 /** The maximum number of hosts to ask for a payload that is too long to be included in a run list. */
 const HOLDERS_MAX = 8;

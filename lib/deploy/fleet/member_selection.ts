@@ -11,22 +11,11 @@ import { FilterCheck } from "../../support/regex/filter_check.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import type { Settings } from "../model/request.ts";
 import type { Cluster } from "../peers/cluster.ts";
-import type { Fleet } from "./fleet.ts";
-import { checkPlainWords, selectByTags, whyNobody } from "./tag_filters.ts";
+import type { Fleet, SelectedMembers } from "./fleet.ts";
+import { checkPlainWords, selectByTags, whyNobody } from "../model/tag_filters.ts";
 
 /** Members that failed within this time of each other may be on the other side of a network partition. */
 const TOGETHER_MS = 120_000;
-
-/** The result of applying a rollout's filters to the member list. */
-export interface SelectedMembers {
-  /** Sorted by name. */
-  readonly all: readonly MemberRecord[];
-  readonly selected: readonly MemberRecord[];
-  /** The members with a handler, inside and outside the selection respectively. Only members that were asked count. */
-  readonly targets: readonly string[];
-  readonly outside: readonly string[];
-  readonly warnings: readonly string[];
-}
 
 export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
 
@@ -71,7 +60,7 @@ export async function findMembers(
   const selected = await select();
   const isTarget = ({ name }: MemberRecord) => fleet.facts.get(name)?.isTarget;
   const targets = [...selected].filter(isTarget);
-  return {
+  return fleet.members = {
     all,
     selected: [...selected],
     targets: namesOf(targets),

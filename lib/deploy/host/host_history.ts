@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../../base/ports.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
+import { limitedFiles } from "../file_sets/file_rule.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
 import { versionIn } from "../../retained/entry.ts";
 import {
@@ -23,7 +24,7 @@ import type { RunRequest } from "../model/run_request.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import type { ToldRelease, Turn } from "../peers/calls.ts";
 import { newestOf, newestRevision } from "../records/handler_cursors.ts";
-import { type MarkedRun, markRuns } from "../records/marked_runs.ts";
+import { type MarkedRun, markRuns, withOrigins } from "../records/marked_runs.ts";
 import { isSameVersion, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../../retained/retained_values.ts";
@@ -49,13 +50,17 @@ export class HostHistory {
    */
   runsOf(name: string, marked: readonly MarkedRun[] = this.#host.records.markedRuns(name)): PastRun[] {
     const { releases, marks } = this.#host.records.releases.of(name);
-    const runs: PastRun[] = marked.map(({ recorded, ...run }) => ({
+    const described = [marked.at(-1), marked.findLast(({ state }) => state === "ok")];
+    const runs: PastRun[] = marked.map((run) => described.includes(run) ? withOrigins(run) : run).map((
+      { recorded, ...run },
+    ) => ({
       ...run,
+      ...recorded.files?.origins && { limited: limitedFiles(recorded.files.origins) },
       ageMs: this.#age(recorded),
       ...!recorded.intent && !recorded.files && { mayLackFiles: true },
     }));
-    for (const { role, revision, version, files, by, from, atMs } of releases) {
-      if (role !== "current") continue;
+    for (const { role, revision, version, files, by, from, atMs, isMixed } of releases) {
+      if (role !== "current" || isMixed) continue;
       const release = { revision, version, ...files && { files }, by, from };
       const run = { ...release, intent: "release", state: "ok", wasCurrent: true } as const;
       const before = runs.findLastIndex(({ revision }) =>

@@ -107,9 +107,9 @@ export class RunRecord {
     const { id, retries, atMs } = this.#run;
     const stored = record.runs.find((run) => run.id === id);
     if (stored !== undefined && stored.retries !== retries) return;
-    // After a restart, run_sets_backup.ts may have restored the run's file set.
+    // The set may have new origins, or run_sets_backup.ts may have restored it after a restart.
     const files = stored?.atMs === atMs ? stored.files : undefined;
-    this.#run = change({ ...files && { files }, ...this.#run });
+    this.#run = change({ ...this.#run, ...files && { files } });
     this.#records.put(record, this.#run);
   }
 

@@ -186,7 +186,9 @@ export class RunSteps {
     const run = this.#run;
     const unfetched = await this.#fetch(handlers);
     // A catch-up that could not get its files is not recorded, so it goes back to waiting for them.
-    if (unfetched?.cause === "other" && run.request.trigger === "catch-up") return unfetched;
+    if (unfetched?.cause === "other" && !unfetched.isRefusal && run.request.trigger === "catch-up") {
+      return unfetched;
+    }
     const failure = unfetched ?? await this.#prepare(handlers, tags);
     if (failure !== undefined && !isCutShort(failure)) run.recordNotBegun(handlers);
     return failure;
@@ -229,7 +231,8 @@ export class RunSteps {
         failure === undefined && run.files.fault !== "" ? failureOf(run.files.fault) : undefined,
       );
       if (run.interruption !== undefined) return run.interruption;
-      if (failure !== undefined) return failure === "" ? undefined : failureOf(failure);
+      if (failure === "") return undefined;
+      if (failure !== undefined) return { ...failureOf(failure), isRefusal: run.files.isRefused };
     }
   }
 

@@ -71,9 +71,13 @@ export class Leader {
   }
 
   /** See {@linkcode Rollout.planRollback}. */
-  async planRollback(request: RollbackRequest, stop: StopOthers): Promise<Rollout> {
+  async planRollback(
+    request: RollbackRequest,
+    upload: CommandUpload | undefined,
+    stop: StopOthers,
+  ): Promise<Rollout> {
     this.#checkRoom();
-    return await (await load()).Rollout.planRollback(this.#context, this.#listener, request, stop);
+    return await (await load()).Rollout.planRollback(this.#context, this.#listener, request, upload, stop);
   }
 
   find(id: number): Rollout | undefined {

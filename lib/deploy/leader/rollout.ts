@@ -4,6 +4,7 @@
  * for an overview.
  */
 import { errorText } from "../../base/error_text.ts";
+import { FileChoice } from "../file_choice/file_choice.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { LeaseId } from "../leases/lease.ts";
 import type { Outcome } from "../model/outcome.ts";
@@ -18,13 +19,12 @@ import {
 import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
 import type { Revision } from "../../retained/revision.ts";
 import { type Cluster, newId } from "../peers/cluster.ts";
-import { checkFiles, checkFilesExist, chooseFiles } from "../file_choice/file_plan.ts";
+import { checkFiles, checkFilesExist, checkRollbackFiles } from "../file_choice/file_plan.ts";
 import { Fleet } from "../fleet/fleet.ts";
 import { type HeldLeases, leasesOf } from "./held_leases.ts";
-import { KeepFilesResolver } from "../file_choice/keep_files_resolver.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { canPassFailedHost } from "./next_step.ts";
-import { planRollout } from "./planner.ts";
+import { findTargets, planRollout } from "./planner.ts";
 import { ReleaseRecorder } from "./release_recorder.ts";
 import {
   planAutoRollback,
@@ -78,13 +78,25 @@ export class Rollout {
   ): Promise<Rollout> {
     const { dryRun = false } = request;
     const requested = settingsOf(request);
-    const keptFiles = requested.keepFiles
-      ? new KeepFilesResolver(leader, upload!, request.keepFrom)
-      : undefined;
-    const settings = await keptFiles?.atStart(requested, dryRun) ?? requested;
-    const rollout = await Rollout.#plan(leader, listener, settings, undefined, dryRun);
-    rollout.#files.kept = keptFiles;
-    if (!dryRun) await rollout.#recorder.compareFiles(rollout.plan);
+    const choice = new FileChoice(leader, requested, upload, request.keepFrom);
+    const fleet = new Fleet(leader.cluster, requested);
+    await findTargets(leader, fleet, requested);
+    const settings = await choice.atStart(fleet, requested, dryRun);
+    // The file set is part of the version, so it affects which hosts are current.
+    fleet.setFiles(settings.files);
+    if (settings.files !== requested.files) await findTargets(leader, fleet, settings);
+    const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
+    if (dryRun) checkFilesExist(settings, plan, fleet.facts);
+    const checked = checkFiles(settings, plan, fleet.facts);
+    const rollout = new Rollout(
+      leader,
+      listener,
+      settings,
+      checked,
+      fleet,
+      leasesOf(leader, settings, fleet, plan.id),
+    );
+    rollout.#files.choice = choice;
     return rollout;
   }
 
@@ -96,13 +108,15 @@ export class Rollout {
     leader: LeaderContext,
     listener: RolloutListener,
     request: RollbackRequest,
+    upload: CommandUpload | undefined,
     stop: StopOthers,
   ): Promise<Rollout> {
     const rollback = await planRequestedRollback(
       leader,
       request,
+      upload,
       stop,
-      (back) => Rollout.#plan(leader, listener, back),
+      (back) => Rollout.#planBack(leader, listener, back),
     );
     // Record the marks first, so that the next rollback finds them even if this one ends early or deploys nothing.
     if (!request.dryRun) await rollback.#recorder.recordRollback(rollback.plan);
@@ -134,26 +148,22 @@ export class Rollout {
   }
 
   /** @param held the leases that an automatic rollback takes over. */
-  static async #plan(
+  static async #planBack(
     leader: LeaderContext,
     listener: RolloutListener,
     settings: Settings,
     held?: HeldLeases,
-    isDryRun = false,
   ): Promise<Rollout> {
     const fleet = new Fleet(leader.cluster, settings);
+    await findTargets(leader, fleet, settings);
     const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
-    const files = await chooseFiles(leader, settings, plan, fleet.facts);
-    // The file set is part of the version, so it affects which hosts are current. Plan again.
-    if (files !== settings.files) return await Rollout.#plan(leader, listener, { ...settings, files });
-    if (isDryRun) checkFilesExist(settings, plan, fleet.facts);
-    const checked = checkFiles(settings, plan, fleet.facts);
+    await checkRollbackFiles(leader, settings, plan, fleet.facts);
     held?.lease.transferToRollback(fleet, settings.version);
     return new Rollout(
       leader,
       listener,
       settings,
-      checked,
+      plan,
       fleet,
       held ?? leasesOf(leader, settings, fleet, plan.id),
     );
@@ -380,7 +390,7 @@ export class Rollout {
     try {
       // A rollout that was resumed from an old file has no release.
       const revision = this.#recorder.release?.revision ?? this.#controller.event!.revision;
-      const plan = (back: Settings) => Rollout.#plan(this.#leader, this.#listener, back, this.#leases);
+      const plan = (back: Settings) => Rollout.#planBack(this.#leader, this.#listener, back, this.#leases);
       const rollback = await planAutoRollback(this.#leader, this.#state.settings, this.plan, revision, plan);
       if (this.#isDismissed) return undefined;
       await rollback.#recorder.recordRollback(rollback.plan);

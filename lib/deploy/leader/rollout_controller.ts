@@ -13,7 +13,7 @@ import type { Cluster } from "../peers/cluster.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { canStart, type LeaderStep, nextStep } from "./next_step.ts";
-import { planRollout } from "./planner.ts";
+import { findTargets, planRollout } from "./planner.ts";
 import type { ReleaseRecorder } from "./release_recorder.ts";
 import { prepareRetention } from "./retention.ts";
 import type { RolloutSetSender } from "./rollout_set_sender.ts";
@@ -147,7 +147,7 @@ export class RolloutController {
       isOutdated = false;
       const leased = new Set(targets);
       if (hasWaited || !state.plan.targets.every((member) => leased.has(member))) continue;
-      if (this.#firstTurn === undefined && await this.#followBase()) continue;
+      if (this.#firstTurn === undefined && await this.#followFiles()) continue;
       if (isStopped()) break;
       await this.#beginTurn();
       return true;
@@ -156,14 +156,14 @@ export class RolloutController {
   }
 
   /**
-   * Plans again and resends the files if the `-keep-files` base has changed. The rollout holds its lease throughout, so
+   * Plans again and resends the files if the choice of files has changed. The rollout holds its lease throughout, so
    * that a later rollout cannot overtake it. The targets already have most of the pieces.
-   * @returns true if the base changed.
+   * @returns true if the files changed.
    */
-  async #followBase(): Promise<boolean> {
+  async #followFiles(): Promise<boolean> {
     const { state, fleet, lease, recorder, files, isStopped } = this.#context;
     try {
-      if (!await files.updateBase(recorder.request?.revision)) return false;
+      if (!await files.chooseAgain(recorder)) return false;
     } catch (refusal) {
       await recorder.withdraw();
       throw refusal;
@@ -211,6 +211,7 @@ export class RolloutController {
 
   async #planAgain(): Promise<void> {
     const { state, fleet } = this.#context;
+    await findTargets(this.#leader, fleet, state.settings);
     const plan = await planRollout(this.#leader, fleet, state.settings, state.plan.id, this.#firstTurn);
     state.applyPlan(this.#firstTurn === undefined ? plan : withIntentOf(state.plan, plan));
     if (state.plan.targets.length === 0) {
@@ -320,6 +321,13 @@ export class RolloutController {
     const { state, lease } = this.#context;
     this.#isFailure ||= isFailure && lease.lossReason === "";
     const needsLease = state.trackers.some((target) => target.needsLease);
+    // The next rollout must find the origins as soon as it has the lease.
+    if (
+      state.trackers.every(({ phase }) => phase === "ok" || phase === "skipped") &&
+      !isRollback(state.settings)
+    ) {
+      await this.#context.recorder.confirmOrigins(state.settings, state.plan, this.#event!.revision);
+    }
     if (!isBusy || this.mustRollBack && !needsLease) return "over";
     if (!needsLease) await this.#returnLeases();
     await this.#idle();
@@ -356,6 +364,7 @@ export class RolloutController {
       step = this.#decide();
     }
     if (step.action !== "retain") return;
+    await recorder.confirmOrigins(state.settings, state.plan, this.#event!.revision);
     await prepareRetention(this.#cluster, state, this.#event!);
     await lease.confirmAfterPause();
     if (this.#decide().action !== "retain") return;

@@ -1,22 +1,22 @@
 /**
  * Delivers a rollout's files to the hosts being updated.
  *
- * With `-keep-files`, a rollout reuses files from an earlier version. If those files change while the rollout is
- * waiting to start, the updated files are sent too.
+ * A rollout may reuse files from an earlier version. If those files change while the rollout is waiting to start, the
+ * updated files are sent too.
  */
+import type { FileChoice } from "../file_choice/file_choice.ts";
 import type { FileDistribution } from "../file_sets/file_distribution.ts";
-import type { Revision } from "../../retained/revision.ts";
 import type { TransferView } from "../model/transfer_view.ts";
 import { newId } from "../peers/cluster.ts";
 import { receiversOf } from "../file_choice/file_plan.ts";
 import type { Fleet } from "../fleet/fleet.ts";
-import type { KeepFilesResolver } from "../file_choice/keep_files_resolver.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
+import type { ReleaseRecorder } from "./release_recorder.ts";
 import type { RolloutState } from "./rollout_state.ts";
 
 export class RolloutSetSender {
-  /** Only with `-keep-files`. */
-  kept: KeepFilesResolver | undefined = undefined;
+  /** Undefined for a rollback, and after a restart of the leader. */
+  choice: FileChoice | undefined = undefined;
   readonly #leader: LeaderContext;
   readonly #state: RolloutState;
   readonly #fleet: Fleet;
@@ -46,11 +46,13 @@ export class RolloutSetSender {
     );
   }
 
-  /** See {@linkcode KeepFilesResolver.atTurn}. @returns true if the settings have changed. */
-  async updateBase(requested: Revision | undefined): Promise<boolean> {
+  /** See {@linkcode FileChoice.atTurn}. @returns true if the set has changed. */
+  async chooseAgain(recorder: ReleaseRecorder): Promise<boolean> {
     const { settings } = this.#state;
-    this.#state.settings = await this.kept?.atTurn(settings, requested) ?? settings;
-    return this.#state.settings !== settings;
+    if (this.choice === undefined) return false;
+    const turn = { requested: recorder.request!.revision, stamp: recorder.nextRevision().stamp };
+    this.#state.settings = await this.choice.atTurn(this.#fleet, settings, turn);
+    return this.#state.settings.files !== settings.files || this.#state.settings.someSet !== settings.someSet;
   }
 
   end(): void {

@@ -25,9 +25,6 @@ const POLL_MS_MAX = 100;
 /** A host starts only if its latest reply is more recent than this. */
 const FRESH_MS = 1_000;
 
-const STRANDED_TEXT =
-  "it has no earlier version, and the other hosts have different versions. Specify the version to restore";
-
 /** The parts of a rollout that a target's tracker needs. */
 export interface TrackedRollout extends RolloutStatus {
   readonly fleet: Fleet;
@@ -43,7 +40,7 @@ export interface TrackedRollout extends RolloutStatus {
 /** A host's role in a rollback plan. */
 export type RollbackRole = Pick<
   TargetProgress,
-  "isUnaffected" | "wasFailing" | "wasBrokenByRollback" | "wasRunning" | "isStranded" | "destination"
+  "isUnaffected" | "wasFailing" | "wasBrokenByRollback" | "wasRunning" | "stranded" | "destination"
 >;
 
 export class TargetTracker {
@@ -71,7 +68,12 @@ export class TargetTracker {
 
   constructor(cluster: Cluster, rollout: TrackedRollout, member: string, role: RollbackRole = {}) {
     this.#cluster = cluster;
-    this.#rollout = { ...rollout, settings: { ...rollout.settings, ...role.destination } };
+    this.#rollout = {
+      ...rollout,
+      get settings() {
+        return { ...rollout.settings, ...role.destination };
+      },
+    };
     this.member = member;
     this.#role = role;
     this.#wasWell = rollout.fleet.facts.get(member)?.isFailing === false;
@@ -180,7 +182,7 @@ export class TargetTracker {
    * fails immediately.
    */
   watch(): void {
-    if (this.#phase === "pending" && this.#role.isStranded) return this.#end(failed(STRANDED_TEXT));
+    if (this.#phase === "pending" && this.#role.stranded) return this.#end(failed(this.#role.stranded));
     const stamp = this.#stamp ?? this.#skipStamp;
     if (stamp === undefined || this.#phase !== "ok" && this.#phase !== "skipped") return;
     const target = { ...this.evidence, stamp };
@@ -224,6 +226,8 @@ export class TargetTracker {
       ...intent(),
       payload: settings.payload,
       ...settings.files && { files: settings.files },
+      ...settings.origins && !this.#role.destination && { origins: settings.origins },
+      ...settings.meant && { meant: settings.meant },
       process,
       by,
       from: roster.localMember().name,

@@ -4,6 +4,7 @@
  */
 import { attempt } from "../../base/attempt.ts";
 import { decodeBase64 } from "../../base/base64.ts";
+import { listNames } from "../../base/human_text.ts";
 import { looksLikeFlag, shellWord } from "../../base/shell_command.ts";
 import { decodeText } from "../../wire/text.ts";
 import type { Version } from "./progress.ts";
@@ -29,11 +30,25 @@ export function rolloutCommand(
   return operands.includes(undefined) ? undefined : ["serf rollout", ...flags, ...end, ...operands].join(" ");
 }
 
+/** Like {@linkcode rolloutCommand}, but with placeholders if the name or the payload cannot be written. */
+export function rolloutCommandOrPattern(
+  flags: readonly string[],
+  name: string,
+  version: Pick<Version, "payload">,
+): string {
+  return rolloutCommand(flags, name, version) ?? ["serf rollout", ...flags, "NAME PAYLOAD"].join(" ");
+}
+
 /** Builds a command such as `serf rollback -node=web1 deploy v1`. */
-export function rollbackToCommand(name: string, selection: Selection, version: string): string {
+export function rollbackToCommand(
+  name: string,
+  selection: Selection,
+  version: string,
+  flags: readonly string[] = [],
+): string {
   const end = [name, version].some(looksLikeFlag) ? ["--"] : [];
   const operands = [shellWord(name) ?? "NAME", shellWord(version) ?? "VERSION"];
-  return ["serf rollback", ...selectionFlags(selection), ...end, ...operands].join(" ");
+  return ["serf rollback", ...flags, ...selectionFlags(selection), ...end, ...operands].join(" ");
 }
 
 /** The flags that select these hosts. */
@@ -42,6 +57,19 @@ export function selectionFlags({ filterNodes, filterTags }: Selection): string[]
     ...filterNodes.map((name) => `-node=${shellWord(name) ?? "NAME"}`),
     ...Object.entries(filterTags).map(([tag, expression]) => `-tag ${ownWord(`${tag}=${expression}`)}`),
   ];
+}
+
+/**
+ * The flags that send these files, such as `-file=app`.
+ * @param sent the others get `-drop`.
+ */
+export function fileFlags(names: readonly string[], sent: readonly string[] = names): string[] {
+  return [...new Set(names)].map((name) => `${sent.includes(name) ? "-file" : "-drop"}=${name}`);
+}
+
+/** For example, `files app and env`. */
+export function filesText(names: readonly string[]): string {
+  return `${names.length === 1 ? "file" : "files"} ${listNames(names)}`;
 }
 
 /** Shell-quotes the user's own input. Unlike text from another member, it may keep characters such as `^` and `|`. */

@@ -12,7 +12,7 @@ export type Cause = Of<typeof CAUSE>;
 export interface Failure {
   readonly cause: Cause;
   readonly text: string;
-  /** True if a `prepare` command failed. Not a {@linkcode Cause}, because it is saved in a field of its own. */
+  /** True if a `prepare` command failed, or the host refused the files. Not a {@linkcode Cause}, because it is saved in a field of its own. */
   readonly isRefusal?: boolean;
   /** True if the version has no signature that the host accepts. */
   readonly isSignatureRejected?: boolean;

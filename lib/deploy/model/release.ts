@@ -14,9 +14,10 @@
  * Members record whether each deployment was a release or a repair.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
-import { FILES_MAX, isFileName } from "../../transfer/file_set.ts";
+import { FILES_MAX, ID_DIGITS, isFileName } from "../../transfer/file_set.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { SENDER_LENGTH_MAX } from "../../retained/entry.ts";
+import { ORIGINS } from "./origins.ts";
 import { RESULT } from "./phases.ts";
 import { isValidRevision, REVISION, type Revision, REVISION_FIELD } from "../../retained/revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "./version_identity.ts";
@@ -60,7 +61,9 @@ export const RELEASE_FIELDS = {
   away: listOf(TEXT),
   /** The ID of the set that `-keep-files` took files from, or "". Missing in old records. */
   keptFrom: TEXT,
-  /** The `namedFiles` that are the same in the set with the ID `from`. */
+  /** True if each host has kept a set of its own. `files` is then only one of them. */
+  isMixed: FLAG,
+  /** The `namedFiles` that are the same in the set with the ID `from`. Only for a set without origins. */
   unchanged: objectOf({ from: TEXT, names: listOf(TEXT) }),
 };
 export const OPTIONAL_RELEASE_FIELDS = [
@@ -73,6 +76,7 @@ export const OPTIONAL_RELEASE_FIELDS = [
   "retains",
   "away",
   "keptFrom",
+  "isMixed",
   "unchanged",
 ] as const;
 
@@ -120,7 +124,11 @@ export const PAST_RUN = objectOf({
   ageMs: NUMBER,
   /** True if the host recorded neither files nor an intent. Either the run is old, or both fields were lost. */
   mayLackFiles: FLAG,
-}, ["version", "payload", "files", "revision", "wasCurrent", "mayLackFiles"]);
+  /** The origins of its files. Only for the last run and the last successful run. */
+  origins: ORIGINS,
+  /** Its files that no command has meant for all hosts. Missing if the set has no origins. */
+  limited: listOf(objectOf({ name: TEXT, key: TEXT })),
+}, ["version", "payload", "files", "revision", "wasCurrent", "mayLackFiles", "origins", "limited"]);
 export type PastRun = Of<typeof PAST_RUN>;
 
 const IDENTITY = objectOf({ version: TEXT, files: TEXT });
@@ -130,11 +138,13 @@ export const ROLLBACK_MARK = objectOf({
   versions: listOf(IDENTITY),
   /** The version that the user named. If set, all other versions are rolled back, regardless of `versions`. */
   to: IDENTITY,
+  /** With `-keep-files`: the ID of the set that is installed in place of the named version's. */
+  instead: TEXT,
   /** The revision of the first release to undo. Missing if unknown. */
   since: REVISION,
   /** The rollback's own revision. Missing until the rollback acquires its lease. */
   until: REVISION,
-}, ["to", "since", "until"]);
+}, ["to", "instead", "since", "until"]);
 export type RollbackMark = Of<typeof ROLLBACK_MARK>;
 
 /** True if the list of names is short enough to store in a record. */
@@ -151,8 +161,9 @@ export function isValidRelease(release: Release): boolean {
     [version, files, by, from, keptFrom, unchanged.from].every(({ length }) => length <= SENDER_LENGTH_MAX);
 }
 
-export function isValidMark({ versions, to, since, until }: RollbackMark): boolean {
-  return until !== undefined && [since ?? until, until].every(isValidRevision) &&
+export function isValidMark({ versions, to, instead = "", since, until }: RollbackMark): boolean {
+  return instead.length <= ID_DIGITS && until !== undefined &&
+    [since ?? until, until].every(isValidRevision) &&
     versions.length <= MARK_VERSIONS_MAX &&
     [...versions, ...to ? [to] : []].every((each) => identityKey(each).length <= IDENTITY_LENGTH_MAX);
 }
@@ -173,13 +184,20 @@ function isBefore(a: Revision, b: Revision): boolean {
 type Markable = Pick<PastRun, "version" | "files" | "revision" | "intent">;
 
 /** True if the mark applies to the run. Always false for a run without a revision. */
-export function isMarkedBy({ versions, to, since, until }: RollbackMark, run: Markable): boolean {
+export function isMarkedBy({ versions, to, instead, since, until }: RollbackMark, run: Markable): boolean {
   const { revision, version, files } = run;
   if (revision === undefined || version === undefined) return false;
   if (since && isBefore(revision, since) || until && !isNewer(until, revision)) return false;
-  if (to !== undefined) return version !== to.version || Boolean(files) && files !== to.files;
+  if (to !== undefined) {
+    return version !== to.version || Boolean(files) && files !== to.files && files !== instead;
+  }
   // A rollback is not a release, so only a rollback to a named version can undo it.
   return run.intent !== "rollback" && versions.some((each) => isCompatible(each, identityOf(run)));
+}
+
+/** The version that a rollback installs, if the user named one. */
+export function restoredBy({ to, instead }: RollbackMark): VersionIdentity | undefined {
+  return to && { ...to, ...instead && { files: instead } };
 }
 
 export function isGoodRun({ state, isTakenBack }: Pick<PastRun, "state" | "isTakenBack">): boolean {

@@ -2,13 +2,15 @@
 import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, type Schema, TEXT } from "../../base/schema.ts";
 import { encodePayload } from "../../retained/entry.ts";
+import { faultOfFiles, FILES_MAX } from "../../transfer/file_set.ts";
 import { userOf } from "./labels.ts";
 import { AUTO, type CheckedOptions, type Option, OPTIONS, type SentOptions } from "./options.ts";
 import { versionOf } from "../../retained/payload_version.ts";
+import { GRANT, ORIGINS } from "./origins.ts";
 import { KEPT_FILES } from "./progress.ts";
 import type { RollbackMark } from "./release.ts";
 import { REVISION, type Revision } from "../../retained/revision.ts";
-import { decodeIdentityKey, identityKey, identityOf } from "./version_identity.ts";
+import { decodeIdentityKey, identityKey } from "./version_identity.ts";
 
 /** What a rollout and a rollback have in common. */
 export interface CommonRequest extends Partial<SentOptions> {
@@ -27,6 +29,8 @@ export interface RolloutRequest extends CommonRequest {
   readonly keepFrom?: string | undefined;
   /** The names of the uploaded files. */
   readonly namedFiles?: readonly string[] | undefined;
+  /** The names of the files to remove. */
+  readonly drop?: readonly string[] | undefined;
 }
 
 export interface RollbackRequest extends CommonRequest {
@@ -50,6 +54,13 @@ export const SETTINGS = objectOf({
   /** The file set ID, or "" if there are no files. */
   files: TEXT,
   namedFiles: listOf(TEXT),
+  /** The files given with `-drop`. */
+  dropped: listOf(TEXT),
+  /** If each host chooses a set of its own, `files` is "", and this is the ID of one of those sets. */
+  someSet: TEXT,
+  /** The origins of the files, and the grants that they gain if the rollout succeeds. */
+  origins: ORIGINS,
+  meant: listOf(GRANT),
   kept: KEPT_FILES,
   /** A warning about the kept files, to be included in the plan. */
   keptWarning: TEXT,
@@ -63,12 +74,27 @@ export const SETTINGS = objectOf({
   /** For a rollback: the first release to undo, and whether the user named a version. See `ROLLBACK_MARK`. */
   since: REVISION,
   hasNamedVersion: FLAG,
+  /** The ID of the named version's set, if `files` has separate updates on top of it. */
+  namedSet: TEXT,
   /** True for a rollback started by `-auto-rollback`. */
   isAutomatic: FLAG,
   /** True if the user gave a nonzero `-observe`, rather than relying on the default. */
   asksToObserve: FLAG,
   ...OPTION_SCHEMAS,
-}, ["kept", "keptWarning", "alsoNodes", "since", "hasNamedVersion", "isAutomatic", "asksToObserve"]);
+}, [
+  "dropped",
+  "someSet",
+  "origins",
+  "meant",
+  "kept",
+  "keptWarning",
+  "alsoNodes",
+  "since",
+  "hasNamedVersion",
+  "namedSet",
+  "isAutomatic",
+  "asksToObserve",
+]);
 export type Settings = Of<typeof SETTINGS>;
 
 /** @throws {Error} for an invalid request. */
@@ -78,12 +104,20 @@ export function settingsOf(request: RolloutRequest): Settings {
     OPTIONS.map(([key, option]) => [option.setting, checkOption(option, request[key])]),
   ) as CheckedOptions;
   if (amountOf(options.batch, 100) === 0) throw new Error("The batch size must be at least 1");
+  const { namedFiles = [], drop = [] } = request;
+  const fault = drop.length === 0 ? "" : faultOfFiles(drop.map((name) => ({ name, bytes: 0 })), 0);
+  if (fault !== "") {
+    throw new Error(`-drop needs the name of a file, without a directory, at most ${FILES_MAX} times`);
+  }
+  const both = drop.find((file) => namedFiles.includes(file));
+  if (both !== undefined) throw new Error(`${both} is given with both -file and -drop. Omit one of them`);
   return {
     name,
     payload: encodePayload(payload),
     version: versionOf(payload),
     files: request.files ?? "",
-    namedFiles: request.namedFiles ?? [],
+    namedFiles,
+    ...drop.length > 0 && { dropped: drop },
     by: userOf(user),
     filterNodes,
     filterTags: Object.fromEntries(filterTags),
@@ -94,7 +128,17 @@ export function settingsOf(request: RolloutRequest): Settings {
 }
 
 /** Restores the defaults of the options that don't apply to rollbacks. */
-export function withoutForwardOptions(settings: Settings): Settings {
+export function withoutForwardOptions(
+  {
+    dropped: _dropped,
+    someSet: _someSet,
+    origins: _origins,
+    meant: _meant,
+    kept: _kept,
+    keptWarning: _warning,
+    ...settings
+  }: Settings,
+): Settings {
   const forward = OPTIONS.map(([, option]) => option).filter(({ isForwardOnly }) => isForwardOnly);
   const defaults = forward.map((option) => [option.setting, checkOption(option, undefined)]);
   return { ...settings, ...Object.fromEntries(defaults) };
@@ -109,12 +153,13 @@ export function hasSelection({ filterNodes, filterTags }: Settings): boolean {
 }
 
 /** Turns these settings into rollback settings. If the mark names a version, the settings must have that version. */
-export function withMark(settings: Settings, { versions, to, since }: RollbackMark): Settings {
+export function withMark(settings: Settings, { versions, to, instead, since }: RollbackMark): Settings {
   return {
     ...settings,
     takesBack: versions.map(identityKey),
     ...since && { since },
     ...to && { hasNamedVersion: true },
+    ...instead && { namedSet: to!.files },
   };
 }
 
@@ -123,10 +168,11 @@ export function withMark(settings: Settings, { versions, to, since }: RollbackMa
  * @param until the rollback's revision, or undefined before its first turn.
  */
 export function markOf(settings: Settings, until: Revision | undefined): RollbackMark {
-  const { takesBack, since, hasNamedVersion } = settings;
+  const { takesBack, since, hasNamedVersion, version, files, namedSet = files } = settings;
   return {
     versions: takesBack.map(decodeIdentityKey),
-    ...hasNamedVersion && { to: identityOf(settings) },
+    ...hasNamedVersion && { to: { version, files: namedSet } },
+    ...namedSet !== files && { instead: files },
     ...since && { since },
     ...until && { until },
   };

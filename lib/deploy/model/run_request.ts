@@ -6,6 +6,7 @@
  * the host catches up on a version that it missed.
  */
 import type { RetainedEntry } from "../../retained/entry.ts";
+import type { Grant, Origins } from "./origins.ts";
 import type { Intent } from "./release.ts";
 import type { Revision } from "../../retained/revision.ts";
 
@@ -23,6 +24,9 @@ export interface RunRequest {
   readonly from: string;
   /** The ID of the file set that the leader specified. */
   readonly files?: string;
+  /** The origins of that set, and what the rollout's command meant to change. See file_rule.ts. */
+  readonly origins?: Origins;
+  readonly meant?: readonly Grant[];
   /** Why the leader started the run. Only for a rollout. */
   readonly intent?: Intent;
   /** True for an event that was still queued for its handler when the agent stopped. */

@@ -6,10 +6,10 @@
  * This file defines the record schema. records.ts stores the records, and handler_cursors.ts manages the cursors.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, storedAs, TEXT } from "../../base/schema.ts";
-import { FILE_SET } from "../../transfer/file_set.ts";
 import { versionIn } from "../../retained/entry.ts";
 import { CAUSE } from "../model/failure.ts";
 import { type RunSummary, TRIGGER } from "../model/inventory.ts";
+import { SENT_SET } from "../model/origins.ts";
 import { RESULT } from "../model/phases.ts";
 import { INTENT } from "../model/release.ts";
 import { REVISION, REVISION_FIELD } from "../../retained/revision.ts";
@@ -68,14 +68,14 @@ const RUN = objectOf({
 /** The fields of a run in `SNAPSHOT.extra`. All are optional. */
 export const RUN_EXTRAS = objectOf({
   cause: CAUSE,
-  files: FILE_SET,
+  files: SENT_SET,
   /** Missing in old records. See inferred_intents.ts. */
   intent: INTENT,
   /** Orders an event that has no revision relative to the releases. */
   eventRevision: storedAs("eventPlace", REVISION),
   /** True if the run failed before any handler started. Such a run says nothing about the host's version. */
   hasNotBegun: FLAG,
-  /** True if a `prepare` command failed or the signature was not verified. */
+  /** True if a `prepare` command failed, the signature was not verified, or the host refused the files. */
   isRefused: FLAG,
   /** The services that had to be healthy after this run, but had no health check when it failed. */
   lostServices: listOf(TEXT),

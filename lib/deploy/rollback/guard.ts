@@ -1,7 +1,7 @@
 /** Runs the final safety checks on a rollback plan. The checks can reject the plan, but never change it. */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { byRevision, type KnownRelease, type RollbackMark } from "../model/release.ts";
+import { byRevision, type KnownRelease, restoredBy, type RollbackMark } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
 import { isSameRevision } from "../../retained/revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
@@ -46,9 +46,11 @@ export function checkDestinations(
   leftOut: readonly LeftOut[],
   isAutomatic: boolean,
 ): void {
-  const isPlain = mark.to === undefined && !isAutomatic;
-  if (isPlain) refuseIf(whyMarkedBad(history, mark, routes) ?? whyNotAsNamed(history, mark, routes));
-  refuseIf(whyLeftOut(history, leftOut, isPlain));
+  // The user may name a canary version.
+  if (mark.to !== undefined || isAutomatic) return;
+  refuseIf(
+    whyMarkedBad(history, mark, routes) ?? whyNotAsNamed(history, mark, routes) ?? whyLeftOut(leftOut),
+  );
 }
 
 function whyMarkedBad(
@@ -82,7 +84,7 @@ function whyNotAsNamed(
     isRollbackOutcome(each) && last !== undefined && isNewer(each.revision, last.revision)
   ).sort(byRevision);
   for (const [member, version] of destinations) {
-    const named = earlier.findLast(({ hasSelected }) => hasSelected(member))?.mark.to;
+    const named = restoredBy(earlier.findLast(({ hasSelected }) => hasSelected(member))?.mark ?? mark);
     if (named === undefined || isCompatible(named, version) || !history.hosts.get(member)!.isCurrent) {
       continue;
     }
@@ -91,25 +93,9 @@ function whyNotAsNamed(
   return undefined;
 }
 
-/** The user may name a canary version, but rollbacks never spread its files: they may hold another group's secrets. */
-function whyLeftOut(
-  history: DeploymentHistory,
-  leftOut: readonly LeftOut[],
-  isPlain: boolean,
-): string | undefined {
-  for (const { version, members } of leftOut) {
-    const takers = members.filter((member) =>
-      version.files && history.hosts.get(member)?.takesFiles !== false
-    );
-    if (takers.length > 0) {
-      return `${listNames(takers)} would get the files of ${
-        quoted(version)
-      }, which went only to other hosts. ` +
-        "Only 'serf rollout' can promote such a version";
-    }
-    if (isPlain) return `${listNames(members)} would get ${quoted(version)}, which went only to other hosts`;
-  }
-  return undefined;
+function whyLeftOut([first]: readonly LeftOut[]): string | undefined {
+  return first &&
+    `${listNames(first.members)} would get ${quoted(first.version)}, which went only to other hosts`;
 }
 
 function refuseIf(reason: string | undefined): void {
@@ -122,12 +108,15 @@ function refuseIf(reason: string | undefined): void {
  */
 function whyNobodyGets(
   { hosts }: DeploymentHistory,
-  { to, versions }: RollbackMark,
+  mark: RollbackMark,
   routes: Routes,
 ): string | undefined {
+  const [to, { versions }] = [restoredBy(mark), mark];
   const isPresent = (version: VersionIdentity | undefined) =>
     hosts.values().some((host) => hasVersion(host, version));
-  if (routes.destinations.size > 0 || isPresent(to) && !versions.some(isPresent)) return undefined;
+  if (routes.destinations.size + routes.stranded.length > 0 || isPresent(to) && !versions.some(isPresent)) {
+    return undefined;
+  }
   return `No host would get ${quoted(to!)}, because the hosts that lack it never had a later version`;
 }
 

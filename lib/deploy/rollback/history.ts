@@ -213,9 +213,17 @@ export function quoted({ version: plain, files }: VersionIdentity): string {
 /** Merges different members' reports of the same release. */
 function merged(told: readonly KnownRelease[]): KnownRelease[] {
   return Array.from(Map.groupBy(told, ({ revision }) => hashRevision(revision)).values(), (same) => ({
-    ...bestRecord(same),
+    ...withoutMixedFiles(same),
     isTarget: same.some(({ isTarget }) => isTarget),
     hasSucceeded: same.some(({ hasSucceeded }) => hasSucceeded),
     isPromoted: same.some(({ isPromoted }) => isPromoted),
   })).sort(byRevision);
+}
+
+/** Without an ID, a release stands for each host's own set. Hosts that infer a release from an event may disagree too. */
+function withoutMixedFiles(same: readonly KnownRelease[]): KnownRelease {
+  const best = bestRecord(same);
+  const { files, ...rest } = best;
+  const isMixed = best.isMixed || !best.namedFiles && same.some((each) => each.files && each.files !== files);
+  return isMixed ? { ...rest, isMixed } : best;
 }

@@ -1,11 +1,10 @@
 /**
- * Detects when a rollback would give a host a version that was only meant for other hosts, such as a canary version or
- * one that contains staging secrets.
+ * Detects when a rollback would give a host a version that was only meant for other hosts, such as a canary
+ * version. rollback_rule.ts has a stricter rule for files.
  */
 import type { KnownRelease } from "../model/release.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, isForAllHosts, knows, releasesOf, targetsOf, wasTarget } from "./history.ts";
-import { otherGroupTest } from "./other_group.ts";
 import { hasNotBegun } from "./outcomes.ts";
 
 export interface LeftOut {
@@ -23,7 +22,8 @@ export function leftOutHosts(
   const receivers = new Map([...retained ? catchingUp(history, retained) : [], ...destinations]);
   return [...Map.groupBy(receivers, ([, version]) => identityKey(version)).values()].flatMap((same) => {
     const version = same[0]![1];
-    const members = same.map(([member]) => member).filter(leftOutTest(history, version));
+    const members = same.map(([member]) => member).filter(leftOutTest(history, version))
+      .filter((member) => version.files === "" || history.hosts.get(member)?.takesFiles === false);
     return members.length === 0 ? [] : { version, members };
   });
 }
@@ -60,10 +60,7 @@ function limitedReleases(
   return own.some((release) => isForAllHosts(history, release)) ? [] : own;
 }
 
-/**
- * Returns a predicate that matches hosts that were members when the version was released, but were not selected. If the
- * version has files, it also matches hosts that joined a different group later.
- */
+/** Returns a predicate that matches hosts that were members when the version was released, but were not selected. */
 export function leftOutTest(
   history: DeploymentHistory,
   version: VersionIdentity,
@@ -73,12 +70,11 @@ export function leftOutTest(
   if (own.length === 0) return () => false;
   // A host that was away never heard of the release, but an earlier release may list it as a target.
   const earlierTargets = targetsOf(all.slice(0, all.indexOf(own.at(-1)!)));
-  const isInOtherGroup = version.files === "" ? () => false : otherGroupTest(history, own, all);
   return (member) => {
     if (own.some(({ away }) => away?.includes(member))) return false;
     const host = history.hosts.get(member);
     if (host === undefined) {
-      return (earlierTargets.has(member) || isInOtherGroup(member)) &&
+      return earlierTargets.has(member) &&
         own.every(({ targets, away }) => away && targets?.includes(member) === false);
     }
     // A host that lost its records cannot tell how long it has been a member.
@@ -88,7 +84,6 @@ export function leftOutTest(
     const hasMissed = (release: KnownRelease) =>
       (release.targets !== undefined || knows(host, release)) && !wasTarget(member, host, release);
     if (host.runs.some((run) => isCompatible(identityOf(run), version))) return false;
-    return mayHaveBeenMember && own.every(hasMissed) ||
-      host.takesFiles && !own.some((release) => wasTarget(member, host, release)) && isInOtherGroup(member);
+    return mayHaveBeenMember && own.every(hasMissed);
   };
 }

@@ -9,7 +9,7 @@ import {
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import { type DeploymentHistory, isForAllHosts, quoted, Refusal, targetsOf } from "./history.ts";
-import { hasEndedWell, isInEffect, reasonsToAvoid } from "./outcomes.ts";
+import { hasEndedWell, isInEffect, outcomesOf, reasonsToAvoid } from "./outcomes.ts";
 
 /** Every version that appears in a release or in a selected host's runs. */
 export function knownVersions(
@@ -19,7 +19,7 @@ export function knownVersions(
   const runsOf = (takesFiles: boolean) =>
     [...hosts.values()].filter((host) => host.takesFiles === takesFiles).flatMap(({ runs }) => runs)
       .filter(({ version }) => version !== undefined).map(identityOf);
-  const exact = [...releases.map(identityOf), ...runsOf(true)];
+  const exact = [...releases.filter(({ isMixed }) => !isMixed).map(identityOf), ...runsOf(true)];
   // A host that accepts no files records none, even if the version has files.
   const others = runsOf(false).filter((run) => !exact.some((each) => isCompatible(each, run)));
   return distinct([...exact, ...others]);
@@ -41,7 +41,13 @@ export function versionMeantBy(
       : `Known versions: ${list(versions)}`;
     throw new Refusal(`No target has a record of the version '${word}'. ${known}`);
   }
-  const [last, ...others] = lastSuccesses(history, releases, word);
+  const successes = lastSuccesses(history, releases, word);
+  // An unfinished rollback with `-keep-files` leaves some hosts with the set that it replaces.
+  const isReplaced = ({ files }: VersionIdentity) =>
+    outcomesOf(history).some(({ mark: { to, instead } }) =>
+      to?.files === files && successes.some((each) => each.files === instead)
+    );
+  const [last, ...others] = successes.filter((each) => !isReplaced(each));
   // A host that was down during a rollback has not marked its run, so the outcomes must agree too.
   const isClear = last !== undefined && others.length === 0 &&
     reasonsToAvoid(history, last, [...history.hosts.keys()]).length === 0;

@@ -5,7 +5,7 @@
 import { listNames } from "../../base/human_text.ts";
 import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted } from "./history.ts";
-import { type LeftOut, leftOutHosts, unselectedDownHosts } from "./left_out.ts";
+import { type LeftOut, leftOutHosts, leftOutTest, unselectedDownHosts } from "./left_out.ts";
 import type { Routes } from "./routes.ts";
 
 /** What the leader knows besides the records. */
@@ -49,12 +49,16 @@ export function decideRetention(history: DeploymentHistory, routes: Routes, flee
   );
   const offered = lacking.filter(([, { wasSkipped }]) => wasSkipped).map(([member]) => member);
   // A failing host is not serving any traffic, so it can safely catch up immediately.
-  const lagging = lacking.filter(([member, { wasSkipped }]) => !wasSkipped && !fleet.failing.has(member));
+  const lagging = lacking.filter(([member, { wasSkipped }]) =>
+    !wasSkipped && !fleet.failing.has(member) || routes.withheld.has(member)
+  );
   const behind = [...lagging.map(([member]) => member), ...fleet.behindOutside];
-  // An automatic rollback must restore its own hosts, so it cannot simply refuse to spread a canary (see guard.ts).
-  const down = fleet.isAutomatic && routes.value === "taken-back"
+  // Without files, a manual rollback refuses to spread a canary instead (see guard.ts).
+  const down = routes.value !== "taken-back"
+    ? []
+    : fleet.isAutomatic
     ? unselectedDownHosts(history, routes.main)
-    : [];
+    : history.away.filter(routes.main.files === "" ? () => false : leftOutTest(history, routes.main));
   if (behind.length + down.length === 0) return { retains: true, offered };
   const why = behind.length > 0
     ? `${listNames(behind)} would then deploy it immediately`

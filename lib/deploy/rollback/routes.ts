@@ -10,6 +10,7 @@ import {
   isMarkedBy,
   type KnownRelease,
   type PastRun,
+  restoredBy,
   type RollbackMark,
 } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
@@ -25,8 +26,8 @@ import {
   releasesOf,
   undoneBy,
 } from "./history.ts";
-import { leftOutTest } from "./left_out.ts";
 import { type KnownOutcome, outcomesOf, rollbacksOf, wasNamedAfter } from "./outcomes.ts";
+import { RollbackRule } from "./rollback_rule.ts";
 
 export interface Routes {
   /** The hosts that need a run, and the version that each will deploy. */
@@ -35,6 +36,8 @@ export interface Routes {
   readonly concerned: ReadonlyMap<string, VersionIdentity>;
   /** The hosts that must roll back, but have no version to return to. */
   readonly stranded: readonly string[];
+  /** Those of them that would get files that are not meant for them, with that version. */
+  readonly withheld: ReadonlyMap<string, VersionIdentity>;
   /** The release's targets that have lost their records. */
   readonly forgotten: readonly string[];
   /** The version that most hosts will return to, or have already returned to. */
@@ -59,6 +62,8 @@ interface MarkedHost {
   readonly good: VersionIdentity | undefined;
   /** The version that the host keeps. Undefined if it must roll back. */
   readonly kept: VersionIdentity | undefined;
+  /** Set in place of `good` if the host must not get that version's files. */
+  readonly withheld?: VersionIdentity;
 }
 
 /**
@@ -66,11 +71,18 @@ interface MarkedHost {
  *   up on different versions.
  */
 export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes {
-  const hosts = withFollowers(history, markHosts(history, mark));
+  const hosts = withoutForeignFiles(history, mark, withFollowers(markHosts(history, mark)));
   const returning = hosts.filter(({ mustReturn }) => mustReturn);
   const stranded = returning.filter(({ good }) => good === undefined);
   const concerned = hosts.filter((host) => host.isConcerned || host.mustReturn);
   const ends = endsOf(concerned.length > 0 ? concerned : hosts);
+  const withheld = new Map(stranded.flatMap(({ member, withheld }) => withheld ? [[member, withheld]] : []));
+  if (ends.size === 0 && withheld.size > 0) {
+    throw new Refusal(
+      `${listNames([...withheld.keys()])} would get the files of ${quoted([...withheld.values()][0]!)}, ` +
+        "which went only to other hosts. Only 'serf rollout' can promote such a version",
+    );
+  }
   if (ends.size === 0) throw noRollbackTarget(history, mark, endsOf(hosts));
 
   const all = agreed([...ends.values()]);
@@ -88,6 +100,7 @@ export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes
     destinations,
     concerned: endsOf(hosts.filter(({ isConcerned }) => isConcerned)),
     stranded: stranded.map(({ member }) => member),
+    withheld,
     forgotten: forgottenHosts(history, undoneBy(history, mark)),
     main,
     isAgreed: all !== undefined,
@@ -172,7 +185,7 @@ function markHosts(history: DeploymentHistory, mark: RollbackMark): MarkedHost[]
       isConcerned: marked.size > 0,
       leaving,
       mustReturn,
-      good: mark.to ?? own,
+      good: restoredBy(mark) ?? own,
       kept: mustReturn ? undefined : own,
     };
   });
@@ -232,21 +245,27 @@ function markedRuns(runs: readonly PastRun[], mark: RollbackMark): Set<PastRun> 
   );
 }
 
-/**
- * A host that never had a successful run gets the same version as the other hosts, if they all agree. The exception is
- * a version whose files were meant only for the other hosts. The host is then left without a version, so that it
- * doesn't block their rollback. If no other host is rolling back, guard.ts refuses instead.
- */
-function withFollowers(history: DeploymentHistory, hosts: readonly MarkedHost[]): readonly MarkedHost[] {
+/** A host that never had a successful run gets the same version as the other hosts, if they all agree. */
+function withFollowers(hosts: readonly MarkedHost[]): readonly MarkedHost[] {
   const common = agreed(hosts.flatMap(({ good }) => good ?? []));
-  if (common === undefined) return hosts;
-  const hasOthers = hosts.some(({ good, mustReturn }) => good !== undefined && mustReturn);
-  const isLeftOut = common.files !== "" && hasOthers ? leftOutTest(history, common) : () => false;
-  return hosts.map((host) =>
-    host.good !== undefined || host.history.takesFiles && isLeftOut(host.member)
+  return hosts.map((host) => ({ ...host, good: host.good ?? common }));
+}
+
+/** A host that must not get the files is left without a version, so that it doesn't block the others' rollback. */
+function withoutForeignFiles(
+  history: DeploymentHistory,
+  { to, instead }: RollbackMark,
+  hosts: readonly MarkedHost[],
+): readonly MarkedHost[] {
+  const rules = new Map<string, RollbackRule>();
+  return hosts.map((host) => {
+    const { good, mustReturn, history: own } = host;
+    if (!mustReturn || !good?.files || own.runs.some(({ files }) => files === good.files)) return host;
+    if (!rules.has(good.files)) rules.set(good.files, new RollbackRule(history, to ?? good));
+    return rules.get(good.files)!.allows(own, instead !== undefined)
       ? host
-      : { ...host, good: common }
-  );
+      : { ...host, good: undefined, withheld: good };
+  });
 }
 
 /** The version that each host will end up on. */

@@ -1,6 +1,5 @@
 /** Warns about effects of a rollback that the user may not expect. Unlike guard.ts, this file never stops one. */
 import { ageText, listNames } from "../../base/human_text.ts";
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { PastRun, RollbackMark } from "../model/release.ts";
 import {
@@ -10,21 +9,18 @@ import {
   type Versioned,
   type VersionIdentity,
 } from "../model/version_identity.ts";
-import { type DeploymentHistory, lastRunOf, quoted, releaseOf, releasesOf } from "./history.ts";
+import { type DeploymentHistory, lastRunOf, quoted } from "./history.ts";
 import { failureText, reasonsToAvoid } from "./outcomes.ts";
 import type { Routes } from "./routes.ts";
 
-/** @param changedFiles the names of the files that the rollback changes. */
 export function rollbackWarnings(
   history: DeploymentHistory,
   mark: RollbackMark,
   routes: Routes,
-  changedFiles: readonly string[],
 ): string[] {
   return [
     markedBadWarning(history, mark, routes),
     ...distinct([...routes.destinations.values()]).map((version) => failedElsewhereWarning(history, version)),
-    undoneUpdateWarning(history, routes, changedFiles),
     stillRetainedWarning(history, mark, routes),
   ].filter((text) => text !== undefined);
 }
@@ -96,33 +92,4 @@ function stillRetainedWarning(
     quoted({ ...value, files: "" })
   } is still retained from an earlier rollback, so new hosts will get it. ` +
     "To replace it, roll out the version that you want to all hosts with -retain";
-}
-
-/** People who roll back their code rarely mean to restore a secret that they replaced in the meantime. */
-function undoneUpdateWarning(
-  history: DeploymentHistory,
-  { destinations }: Routes,
-  changedFiles: readonly string[],
-): string | undefined {
-  const releases = releasesOf(history);
-  const updates = [...destinations].flatMap(([member, version]) =>
-    fileUpdatesSince(history.hosts.get(member)!.runs, version)
-  );
-  const sent = new Set(updates.flatMap((run) => releaseOf(run, releases)?.namedFiles ?? []));
-  const files = changedFiles.filter((file) => sent.has(file) && file !== SIGNATURE_FILE);
-  if (files.length === 0) return undefined;
-  return `the rollback also undoes a separate update that sent ${listNames(files)}. ` +
-    "If you still need that update, send it again afterwards with -keep-files";
-}
-
-/** The runs after the restored version that updated a later version's files without changing its payload. */
-function fileUpdatesSince(runs: readonly PastRun[], restored: VersionIdentity): PastRun[] {
-  const successes = runs.filter(({ state }) => state === "ok");
-  const later = successes.slice(
-    successes.findLastIndex((run) => isCompatible(identityOf(run), restored)) + 1,
-  );
-  return later.filter(({ version, files, intent }, index) =>
-    intent !== "rollback" && version !== restored.version && version === later[index - 1]?.version &&
-    files !== later[index - 1]?.files
-  );
 }

@@ -26,6 +26,7 @@ import { hasWholeSet } from "../file_choice/file_plan.ts";
 import { payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { fleetStateOf, type RollbackFacts } from "./rollback_facts.ts";
+import { RollbackFiles } from "./rollback_files.ts";
 
 /** The maximum number of earlier versions to ask the members about. */
 const ASKED_MAX = 4;
@@ -123,7 +124,8 @@ export class RollbackAdvice {
     const routes = routesOf(history, mark);
     checkRoutes(history, mark, routes, false);
     const retention = decideRetention(history, routes, fleetStateOf(this.#facts, routes.main, false));
-    return leftOutBy(history, routes, retention).length === 0 && isKnownToWork(history, routes)
+    return leftOutBy(history, routes, retention).length + routes.withheld.size === 0 &&
+        isKnownToWork(history, routes)
       ? routes
       : undefined;
   }
@@ -132,9 +134,13 @@ export class RollbackAdvice {
     const { name, alsoNodes } = this.#settings;
     // The hosts' tags may have changed since the command selected them.
     const selection = alsoNodes ? { filterNodes: alsoNodes, filterTags: {} } : this.#settings;
-    const command = rollbackToCommand(name, selection, word);
+    const files = await RollbackFiles.of(this.#leader, this.#facts.history);
+    const kept = await files.keptUpdates(routes.destinations);
+    const command = rollbackToCommand(name, selection, word, kept.length > 0 ? ["-keep-files"] : []);
     const version = quoted({ version: word, files: "" });
-    const changed = await changedFiles(this.#leader, this.#facts.history, routes.destinations);
+    const changed = (await changedFiles(this.#leader, this.#facts.history, routes.destinations)).filter((
+      file,
+    ) => !kept.includes(file));
     const effect = changed.length === 0
       ? ""
       : `Restoring ${version} would change these files: ${changed.join(", ")}. `;

@@ -3,10 +3,10 @@ import type { Settings } from "../model/request.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, lastRunOf } from "../rollback/history.ts";
 import type { FleetState } from "../rollback/retention.ts";
-import { Fleet } from "../fleet/fleet.ts";
+import { Fleet, type SelectedMembers } from "../fleet/fleet.ts";
 import { askHistory } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { behindOutside, findMembers, type SelectedMembers } from "../fleet/member_selection.ts";
+import { behindOutside, findMembers } from "../fleet/member_selection.ts";
 
 export interface RollbackFacts {
   readonly fleet: Fleet;

@@ -1,5 +1,6 @@
 /** Builds the plan for a manual or automatic rollback, using the decision logic in lib/deploy/rollback. */
 import { versionIn } from "../../retained/entry.ts";
+import { fileFlags, filesText, rolloutCommandOrPattern, selectionFlags } from "../model/advised_command.ts";
 import type { Origin, RollbackPlan, RolloutPlan } from "../model/progress.ts";
 import type { RollbackMark } from "../model/release.ts";
 import { markOf, type Settings } from "../model/request.ts";
@@ -13,16 +14,15 @@ import {
 } from "../model/version_identity.ts";
 import { presentVersions } from "../rollback/alternatives.ts";
 import { checkDestinations } from "../rollback/guard.ts";
-import { type DeploymentHistory, lastRunOf, releasesOf } from "../rollback/history.ts";
+import { type DeploymentHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
 import { knownVersions } from "../rollback/named_version.ts";
 import { decideRetention, leftOutBy } from "../rollback/retention.ts";
-import { brokenByRollback, routesOf } from "../rollback/routes.ts";
+import { brokenByRollback, type Routes, routesOf } from "../rollback/routes.ts";
 import { rollbackWarnings } from "../rollback/warnings.ts";
 import { changedFiles } from "./changed_files.ts";
-import { Fleet } from "../fleet/fleet.ts";
+import { Fleet, type SelectedMembers } from "../fleet/fleet.ts";
 import { askHistory, payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import type { SelectedMembers } from "../fleet/member_selection.ts";
 import { RollbackAdvice } from "./rollback_advice.ts";
 import { fleetStateOf } from "./rollback_facts.ts";
 
@@ -53,7 +53,13 @@ export async function planRollback(
   const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
   const running = new Set([...routes.destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
-  const changed = await changedFiles(leader, history, routes.destinations);
+  // No host can compare a set that `-keep-files` has just made.
+  const compared = new Map(
+    Array.from(routes.destinations, ([name, to]) => [name, settings.kept ? mark.to! : to]),
+  );
+  const changed = (await changedFiles(leader, history, compared)).filter((file) =>
+    !settings.kept?.names.includes(file)
+  );
   const broken = brokenByRollback(history, mark, routes);
   const isDone = running.size === 0 && !retains && !isAutomatic;
   const advice = isDone && await new RollbackAdvice(leader, settings, facts).afterAutoRollback(mark);
@@ -65,6 +71,7 @@ export async function planRollback(
     ...running.size === 0 && { present: presentVersions(history) },
     ...advice && { advice },
     ...routes.stranded.length > 0 && { stranded: routes.stranded },
+    ...routes.withheld.size > 0 && { withheld: await withheldTexts(leader, history, routes) },
     ...broken.length > 0 && { broken },
     ...routes.value === "taken-back" && !retains && !history.hasOtherTargets && { keepsBadValue: true },
   };
@@ -77,11 +84,32 @@ export async function planRollback(
     ...routes.forgotten.length > 0 && { forgotten: routes.forgotten },
     warnings: [
       ...plan.warnings,
-      ...rollbackWarnings(history, mark, routes, changed),
-      ...warning ? [warning] : [],
+      ...rollbackWarnings(history, mark, routes),
+      ...[settings.keptWarning, warning].filter((text) => text !== undefined),
     ],
+    ...settings.kept && { kept: settings.kept },
     wayBack,
   };
+}
+
+/** Says which files each host must not get, and how to send them. */
+function withheldTexts(
+  leader: LeaderContext,
+  history: DeploymentHistory,
+  { withheld }: Routes,
+): Promise<NonNullable<RollbackPlan["withheld"]>> {
+  const { name } = history;
+  return Promise.all(Array.from(withheld, async ([member, version]) => {
+    const set = await leader.files.search.byId({ name, version: version.version, id: version.files }, "");
+    const files = set?.files.map((file) => file.name) ?? [];
+    const flags = [...selectionFlags({ filterNodes: [member], filterTags: {} }), ...fileFlags(files)];
+    const payload = await payloadOf(leader, history, version).catch(() => undefined);
+    const command = rolloutCommandOrPattern(flags, name, { ...payload !== undefined && { payload } });
+    const failure =
+      `it must not get the ${filesText(files)} of ${quoted(version)}, which went only to other hosts. ` +
+      `To deploy that version here, run \`${command}\``;
+    return { member, failure };
+  }));
 }
 
 /** Moves the targets that did not report their records to the plan's `silent` list. */

@@ -3,8 +3,9 @@
  * the running versions and a suggested command.
  */
 import { errorText } from "../../base/error_text.ts";
+import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { RolloutPlan } from "../model/progress.ts";
-import type { RollbackMark } from "../model/release.ts";
+import { restoredBy } from "../model/release.ts";
 import {
   type RollbackRequest,
   type Settings,
@@ -22,6 +23,7 @@ import { payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { RollbackAdvice } from "./rollback_advice.ts";
 import { askForRollback } from "./rollback_facts.ts";
+import { type AskedRollback, RollbackFiles } from "./rollback_files.ts";
 
 /**
  * Stops this event's rollouts that include any of these targets, or all of its rollouts if `targets` is undefined.
@@ -37,6 +39,7 @@ export type StopOthers = (targets: readonly string[] | undefined) => Promise<boo
 export async function planRequestedRollback<Planned>(
   leader: LeaderContext,
   request: RollbackRequest,
+  upload: CommandUpload | undefined,
   stop: StopOthers,
   plan: (settings: Settings) => Promise<Planned>,
 ): Promise<Planned> {
@@ -49,7 +52,9 @@ export async function planRequestedRollback<Planned>(
     const mark = request.version === undefined
       ? markLastRelease(history)
       : markReleasesAfter(history, request.version);
-    return await plan(await rollbackSettings(leader, settings, history, mark));
+    return await plan(
+      await rollbackSettings(leader, history, { settings, mark, word: request.version, upload }),
+    );
   } catch (cause) {
     const stopped = hasStopped ? ["The rollout in progress was stopped"] : [];
     const advice = cause instanceof Refusal
@@ -72,11 +77,11 @@ export async function planAutoRollback<Planned>(
   plan: (settings: Settings) => Promise<Planned>,
 ): Promise<Planned> {
   const own = keepingHosts(withoutForwardOptions(forward), [...targets, ...down, ...silent]);
-  const settings = { ...own, isAutomatic: true };
+  const settings = { ...own, keepFiles: false, isAutomatic: true };
   const facts = await askForRollback(leader, settings);
   try {
     const mark = markOwnRelease(facts.history, identityOf(settings), revision);
-    return await plan(await rollbackSettings(leader, settings, facts.history, mark));
+    return await plan(await rollbackSettings(leader, facts.history, { settings, mark }));
   } catch (cause) {
     if (!(cause instanceof Refusal) || isRepeat) throw cause;
     const advice = await new RollbackAdvice(leader, settings, facts).afterRefusal(cause);
@@ -90,14 +95,16 @@ export async function planAutoRollback<Planned>(
  */
 async function rollbackSettings(
   leader: LeaderContext,
-  settings: Settings,
   history: DeploymentHistory,
-  mark: RollbackMark,
+  asked: AskedRollback,
 ): Promise<Settings> {
-  const routes = routesOf(history, mark);
-  checkRoutes(history, mark, routes, settings.isAutomatic ?? false);
-  const payload = await payloadOf(leader, history, routes.main);
-  return withMark({ ...keepingHosts(settings, history.selected ?? []), ...routes.main, payload }, mark);
+  const { settings } = asked;
+  const routes = routesOf(history, asked.mark);
+  checkRoutes(history, asked.mark, routes, settings.isAutomatic ?? false);
+  const { mark, files } = await (await RollbackFiles.of(leader, history)).choose(asked, routes);
+  const main = mark === asked.mark ? routes.main : restoredBy(mark)!;
+  const payload = await payloadOf(leader, history, main);
+  return withMark({ ...keepingHosts(settings, history.selected ?? []), ...main, ...files, payload }, mark);
 }
 
 /** Keeps these members selected, so that the rollback still includes them if a handler changes their tags. */

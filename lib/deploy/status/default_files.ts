@@ -5,7 +5,7 @@
  */
 import type { Clock } from "../../base/ports.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { newestSet } from "../file_sets/set_policy.ts";
+import { reusableSets } from "../file_sets/set_policy.ts";
 import type { SetSearch } from "../file_sets/set_search.ts";
 import type { Deployment } from "../model/inventory.ts";
 
@@ -39,7 +39,7 @@ export async function findDefaultFiles(
   const found = new Map<string, string>();
   const keyOf = (name: string, version: string) => JSON.stringify([name, version]);
   const searches = lookups.slice(0, LOOKUPS_MAX).map(async ({ name, version }) => {
-    found.set(keyOf(name, version), newestSet(await search.knownSets(name, version))?.id ?? "");
+    found.set(keyOf(name, version), reusableSets(await search.knownSets(name, version))[0]?.id ?? "");
   });
   await waitAtMost(clock, Promise.all(searches), LIMIT_MS);
   return (name, version) =>

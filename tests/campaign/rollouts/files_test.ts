@@ -5,7 +5,7 @@ Deno.test("No handler gets a wrong or partial file in random fleets", async () =
   await assertSeeds(
     1,
     sized(2, 4),
-    ["rule files", "rule kept", "rule good", "noticed: a damaged kept copy"],
+    ["rule files", "rule meant", "rule kept", "rule good", "noticed: a damaged kept copy"],
     "files",
   );
 });

@@ -9,7 +9,7 @@ import {
 } from "../../lab/rollouts/sequences/search.ts";
 import { deepEqual, ok } from "../../support/assert.ts";
 
-/** The seeds are fixed, because about one in a thousand hits a known limit (see deploy-rules.md) or a false alarm. */
+/** The seeds are fixed, because about one in a thousand raises a false alarm about advice. */
 const FIRST_SEED = 1;
 
 function assertNoViolation(tally: Tally): void {

@@ -10,6 +10,7 @@ import type { Outcome } from "./run.ts";
 import type { Command } from "./world/command.ts";
 import type { Host } from "./world/host.ts";
 import { DEPLOY, type HostSpec, WEB } from "./world/host_spec.ts";
+import type { Executable } from "./world/program.ts";
 import { World } from "./world/world.ts";
 
 const STEPS = 12;
@@ -17,6 +18,7 @@ const STEPS = 12;
 const PAUSES_MS = [100, 300, 500, 800, 1_200, 3_000, 8_000, 15_000, 70_000];
 /** Each file has pieces of its own, so small files make a transfer of several pieces too. */
 const SIZES = [0, 1, 300, 300, 5_000, 5_000, 5_000, 600_000];
+const NAMES = ["app", "config", "key"];
 const PAYLOADS = ["v1", "v2", "v3"];
 /** Longer than the minute for which a run, a booting host and a forgotten offer wait. */
 const REST_MS = 100_000;
@@ -28,9 +30,11 @@ export class FileRun {
   readonly #rules: FileRules;
   readonly #builds: Build[] = [];
 
-  constructor(readonly seed: number) {
+  /** @param oldExecutable the program of all hosts, if it is not this one. */
+  constructor(readonly seed: number, readonly oldExecutable?: Executable) {
     this.#dice = new Dice(seed, "files");
     this.world = new World(drawFleet(this.#dice), seed);
+    if (oldExecutable !== undefined) this.world.hosts.forEach((host) => host.installOld(oldExecutable));
     this.#rules = new FileRules(this.world, this.#builds, this.#verdicts);
   }
 
@@ -57,20 +61,25 @@ export class FileRun {
     return this.world.hosts.filter(({ isUp }) => isUp);
   }
 
-  /** Rolls out a new set. Some of its files are those of the previous one. With `-keep-files`, it names only two. */
-  #send(host: Host, payload: string, flags: string): Command {
+  /**
+   * Rolls out a new set. Some of its files are those of the previous one. With `-keep-files`, it names only two.
+   * @param isCareful false if the operator may forget `-drop`.
+   */
+  #send(host: Host, payload: string, flags: string, isCareful = false): Command {
     const dice = this.#dice;
     const number = this.#builds.length + 1;
     const earlier = [...this.#builds.at(-1)?.files ?? []].filter(([name]) =>
       name !== "number" && dice.oneIn(3)
     );
-    const drawn = ["app", "config", "key"].slice(dice.below(3)).map((name) =>
-      [name, this.#drawContent()] as const
-    );
+    const drawn = NAMES.slice(dice.below(3)).map((name) => [name, this.#drawContent()] as const);
     const named = flags.includes("-keep-files") ? drawn.slice(0, 1) : [...drawn, ...earlier];
     const files = new Map([["number", new TextEncoder().encode(`${number}`)], ...named]);
     for (const [name, content] of files) host.largeFiles.inputs.set(`${number}/${name}`, content);
-    const fileFlags = [...files.keys()].map((name) => `-file=${number}/${name}`).join(" ");
+    const drops = !flags.includes("-keep-files") && !this.oldExecutable && (isCareful || !dice.oneIn(6));
+    const fileFlags = [
+      ...files.keys().map((name) => `-file=${number}/${name}`),
+      ...NAMES.filter((name) => drops && !files.has(name)).map((name) => `-drop=${name}`),
+    ].join(" ");
     const command = this.world.type(
       host,
       `rollout ${fileFlags} ${flags} -observe=0s ${LIMITS} deploy ${payload}`,
@@ -184,9 +193,9 @@ export class FileRun {
       await world.pass(8_000);
       this.#rules.judgeArrival(command, build, targets);
     };
-    await follow(this.#send(sender, "good", "-retain"), this.#builds.at(-1)!);
+    await follow(this.#send(sender, "good", "-retain", true), this.#builds.at(-1)!);
     const flags = this.#dice.pick(["-retain -skip-current", "-retain -skip-current -keep-files"]);
-    await follow(this.#send(sender, "good", flags), this.#builds.at(-1)!);
+    await follow(this.#send(sender, "good", flags, true), this.#builds.at(-1)!);
     const rollback = world.type(this.#dice.pick(this.#live), "rollback -observe=0s deploy");
     await follow(rollback, this.#builds.at(-2)!);
     const [fresh, holder] = targets.filter((host) => host !== sender);

@@ -87,6 +87,8 @@ export class MemoryDisk {
     const process = this.#process = {};
     const act = <T>(work: () => T) =>
       new Promise<T>((resolve) => process === this.#process && resolve(work()));
+    const readMarker = () => act(() => this.files.size === 0 ? "" : this.note);
+    const writeMarker = (text = "") => act(() => void (this.note = text));
     return {
       path: this.path,
       list: () => act(() => this.#entries),
@@ -112,8 +114,10 @@ export class MemoryDisk {
           };
         }),
       remove: (name) => act(() => this.#remove(name)),
-      readMarker: () => act(() => this.files.size === 0 ? "" : this.note),
-      writeMarker: (text = "") => act(() => void (this.note = text)),
+      readMarker,
+      writeMarker,
+      // The last release runs on this disk too, and uses these names.
+      ...{ readNote: readMarker, writeNote: writeMarker },
       findOtherUser: () => act(() => undefined),
       freeBytes: () => act(() => this.freeBytes),
       close: () => void act(() => isTemporary && this.files.clear()),

@@ -60,7 +60,12 @@ export async function planWith(
     await upload.announce([{ name: "app", bytes: content.length }]);
     await upload.append("app", content);
     const files = await fleet.until(upload.finish("deploy", payload));
-    const rollout = await fleet.plan(leader, payload, { observe: "0s", files, ...options });
+    const rollout = await fleet.plan(leader, payload, {
+      observe: "0s",
+      files,
+      namedFiles: ["app"],
+      ...options,
+    });
     const closeAtEnd = () => rollout.isOver || options.dryRun ? upload.close() : leader.after(50, closeAtEnd);
     closeAtEnd();
     return Object.assign(rollout, { files });

@@ -55,7 +55,7 @@ Deno.test("files: -skip-current, serf deployed and rollbacks treat the files as 
     rows,
     new RegExp(`^deploy +v1@${canary.files} +h1 .*h0\ndeploy +v1@${first.files} +h2, h3 .* Retained$`),
   );
-  deepEqual(await fleet.rollOut(leader, "v1", { ...NOW, ...RETAIN, skipCurrent: true }), ["h2 ok"]);
+  deepEqual(await send(fleet, leader, "v1", "B", { ...RETAIN, skipCurrent: true }), ["h2 ok"]);
   await fleet.pass(10_000);
   deepEqual([seen.get(a), seen.get(b), plain.payloads], [["v1 A", "v1 B"], ["v1 A", "v1 B"], ["v1"]]);
 
@@ -114,7 +114,7 @@ Deno.test("files: a host keeps the current set, the retained set and two good se
   deepEqual([seen.get(a).slice(-2), keptBy(a), keptBy(b)], [["v6 F", "v5 E"], "ADE", "ACDE"]);
 });
 
-Deno.test("files: without -file, a run gets its payload's newest set that was not rolled back, or fails before it drains", async () => {
+Deno.test("files: without -file, a run gets the host's own set unless that was rolled back, or fails before it drains", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   await send(fleet, leader, "v1", "A");
   await send(fleet, leader, "v2", "B");
@@ -122,10 +122,10 @@ Deno.test("files: without -file, a run gets its payload's newest set that was no
   leader.agent.userEvent("deploy", bytesOf("v2"), false);
   await fleet.reach(() => seen.get(b).length === 3);
   await fleet.pass(5_000);
-  deepEqual(lastOf(a, b), ["v2 C", "v2 C"]);
+  deepEqual(lastOf(a, b), ["v2 C", "v2 B"]);
   await fleet.finish(await fleet.planRollback(leader, NOW));
   await fleet.retain(leader, "v2");
-  await fleet.reach(() => seen.get(a).length === 6 && seen.get(b).length === 5);
+  await fleet.reach(() => seen.get(a).length === 6 && seen.get(b).length === 4);
   await fleet.pass(10_000);
   deepEqual(lastOf(a, b), ["v2 B", "v2 B"]);
 

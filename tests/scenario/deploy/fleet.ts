@@ -71,6 +71,7 @@ export class FleetHost extends FakePlatform {
     eventHandlers: [HANDLER],
     snapshotPath: "/s",
     rejoinAfterLeave: true,
+    allowUnencryptedFiles: true,
   };
   agent!: Agent;
 
@@ -332,7 +333,7 @@ export async function startLed(
 ): Promise<[Fleet, FleetHost, ...FleetHost[]]> {
   const fleet = new Fleet(size + 1);
   const [leader, ...hosts] = fleet.hosts;
-  leader!.config = { snapshotPath: "/s" };
+  leader!.config = { snapshotPath: "/s", allowUnencryptedFiles: true };
   change(hosts);
   return [await fleet.start(started + 1), leader!, ...hosts];
 }

@@ -61,9 +61,22 @@ async function send(fleet, payload, node, options = {}) {
   const [leader] = fleet.hosts;
   const { upload, files } = await uploadFiles(fleet, payload);
   const filterNodes = node === undefined ? [] : [node];
-  const [result] = await fleet.rollOut(leader, payload, { observe: "0s", files, filterNodes, ...options });
+  const [result] = await fleet.rollOut(leader, payload, {
+    observe: "0s",
+    files,
+    namedFiles: upload.names,
+    filterNodes,
+    ...options,
+  });
   upload.close();
   return result;
+}
+
+/** Gives h2 a version that an event can promote to h1, because both hosts had the same files before. */
+async function sendToCanary(fleet, payload) {
+  const [, h1] = fleet.hosts;
+  if (h1.runs.length === 0) await send(fleet, "base");
+  await send(fleet, payload, "h2");
 }
 
 async function emit(fleet, payload, coalesce = false) {
@@ -92,8 +105,8 @@ async function catchUp(fleet, payload) {
 
 /** Leaves an event with this payload waiting in the queue of h1. */
 async function queueEvent(fleet, payload) {
-  await send(fleet, "slow", "h2");
-  await send(fleet, payload, "h2");
+  await sendToCanary(fleet, "slow");
+  await sendToCanary(fleet, payload);
   await emit(fleet, "slow");
   await fleet.reach(() => fleet.hosts[1].payloads.includes("slow"));
   await emit(fleet, payload);
@@ -118,11 +131,11 @@ const TRIGGERS = {
     h1.files.set("/signers", `ci ssh-ed25519 ${KEY}\n`);
   },
   async "a plain event"(fleet, payload) {
-    await send(fleet, payload, "h2");
+    await sendToCanary(fleet, payload);
     await emit(fleet, payload);
   },
   async "a coalesced event"(fleet, payload) {
-    await send(fleet, payload, "h2");
+    await sendToCanary(fleet, payload);
     await emit(fleet, payload, true);
   },
   async "an event restored from disk"(fleet, payload, leader, h1) {
@@ -174,12 +187,12 @@ Deno.test("signers: a host that refuses a version never drains, with or without 
 Deno.test("signers: a reload that adds the key stops a rollout that waits in the queue", async () => {
   for (const events of [["user:deploy"], ["user:deploy", "user:other"]]) {
     const [fleet, , h1] = await start([FILE_HANDLER]);
-    await send(fleet, "slow", "h2");
+    await sendToCanary(fleet, "slow");
     await emit(fleet, "slow");
     await fleet.pass(3_000);
     h1.after(15_000, () => h1.reload({ ...FILE_HANDLER, events, signers: "/signers" }));
     match(await send(fleet, "forged", "h1"), UNVERIFIED);
-    deepEqual(h1.payloads, ["slow"]);
+    deepEqual(h1.payloads, ["base", "slow"]);
   }
 });
 
@@ -198,8 +211,9 @@ Deno.test("signers: a reload during the download applies to prepare, even if it 
 
 Deno.test("signers: a reload during prepare stops a rollout before its drain, and an event before its handler", async () => {
   const [fleet, leader, h1] = await start([OPEN]);
-  await send(fleet, "forged", "h2");
+  await sendToCanary(fleet, "forged");
   await fleet.pass(1_000);
+  h1.builds.length = 0;
   const dns = fleet.watchDns(leader);
   when(h1, () => h1.builds.length === 1, () => h1.reload(SIGNED));
   match(await send(fleet, "forged", "h1"), UNVERIFIED);

@@ -113,18 +113,17 @@ Deno.test("app env adds its last line even if a host is down", async () => {
   match(await change(1, { A: "typo" }), /was undone on the reachable hosts\. .*\n$/);
 });
 
-for (const remedy of ["rollout", "rollback deploy", "force-leave -prune w2"]) {
-  Deno.test(`app env suggests 'serf ${remedy}' after a failed canary was shut down, and then works`, async () => {
+Deno.test("app env changes a host that was down, unless that has a .env of its own", async () => {
+  for (const [own, expected] of [[[], "A=.env\nB='2'\nC='3'\n"], [["-file=.env=other"], "A=other\n"]]) {
     const { world, fleet, hosts, change } = await start("-file=.env", "-retain");
-    await fleet.failOn(hosts[1], "v2", "-keep-files", fleet.file("v2"), "-node=w2");
+    await fleet.rollOut("v1", "-keep-files", ...own, "-node=w2");
     await fleet.leave(hosts[1]);
-    const output = await change(1, { B: "2" });
-    ok(output.includes(`serf ${remedy}`) && !/ -(file|node|retain)/.test(output), output);
-    if (remedy === "rollout") await fleet.rollOut("v1", "-keep-files", fleet.file("v1"), "-file=.env=other");
-    else await fleet.finish(world.type(fleet.lb, remedy));
-    await change(0, { B: "2" });
-  });
-}
+    for (const variables of [{ B: "2" }, { C: "3" }]) await change(0, variables);
+    hosts[1].start();
+    await world.pass(30_000);
+    equal(envOf(hosts[1]), expected);
+  }
+});
 
 for (const retain of [["-retain"], []]) {
   for (const refused of ["app env", "-keep-files"]) {
@@ -183,7 +182,7 @@ Deno.test("app env suggests no command after a canary got its own secret back", 
 });
 
 Deno.test("app env refuses an altered copy of .env, different versions, and signed versions", async () => {
-  const { world, fleet, hosts, change } = await start("-file=.env");
+  const { world, fleet, change } = await start("-file=.env");
   match(
     await change(1, { B: "2" }, { envFile: encode("A=planted\n") }),
     /differs from the file that was sent/,
@@ -193,8 +192,6 @@ Deno.test("app env refuses an altered copy of .env, different versions, and sign
   match(await change(1, { B: "2" }), /requires signatures/);
   await fleet.rollOut("v1", "-keep-files", "-file=.env=other", "-node=w2");
   match(await change(1, { B: "2" }), /^The hosts have different versions: v1@\w+ on w1; v1@\w+ on w2/);
-  await fleet.leave(hosts[1]);
-  match(await change(1, { B: "2" }), /could change the file \.env on w2/);
   equal(world.runs.length, 5);
 });
 

@@ -2,7 +2,7 @@
 import { actText, endText } from "../../lab/rollouts/sequences/act.ts";
 import { parseSequence, parseStep } from "../../lab/rollouts/sequences/notation.ts";
 import { Player } from "../../lab/rollouts/sequences/player.ts";
-import { deepEqual, match } from "../../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { longTest } from "../../support/size.ts";
 
 /** Sends v1 to `a` alone. `id` is the ID of its files. */
@@ -35,13 +35,20 @@ for (const [index, sequence] of REFUSED.entries()) {
     const { player, id } = await play(sequence);
     for (const word of ["v1", `v1@${id}`, id]) {
       const act = await player.play(parseStep(`rb ${word}`));
-      deepEqual([act.exitCode, act.runs], [1, []], actText(act));
-      match(act.output.join(), /b would get the files of 'v1@\w+', which went only to other hosts\. Only /);
+      ok(act.runs.every(({ host }) => host !== "b"), actText(act));
+      if (!act.before.get("b").isUp) continue;
+      equal(act.exitCode, 1);
+      match(
+        act.output.join(),
+        /(b would get|it must not get) the files .*'v1@\w+', which went only to other hosts\./,
+      );
     }
+    if (!player.acts.at(-1).after.get("b").isUp) deepEqual((await player.play(parseStep("up b"))).runs, []);
   });
 }
 
-const ACCEPTED = [
+/** Each of these gives `b` only files that `a` has too. */
+const SHARED = [
   "v2 K app=2 @a,b; v2 K env=e2 @a; v2 K env=e2 @b",
   "v2 app=2 env=e1 @a; v2 app=2 env=e1 @b",
   "v2 K app=2 @a; v2 K env=e2 @a; v2 app=2 env=e2 @b",
@@ -52,30 +59,28 @@ const ACCEPTED = [
   "v2 K app=2 @a,b; v2 K env=e2 @a,b fail=a",
   "v2 K app=2 @a,b; v2 K A env=e2 @a,b fail=a",
   "v2 K app=2 @a,b; down b; v2 K env=e2 @a,b; up b",
-  "v2 K app=2 @a,b; v3 K app=3 @b",
 ];
 
-for (const [index, sequence] of ACCEPTED.entries()) {
-  (index === 0 ? Deno.test : longTest)(`After ${sequence}, the new host b rolls back with a`, async () => {
-    const { player } = await play(`keep 5; join b; ${sequence}; rb v1`);
-    const act = player.acts.at(-1);
-    deepEqual([act.exitCode, endText(act)], [0, "v1(1,e1) v1(1,e1), nothing retained"], actText(act));
-  });
+for (const [index, sequence] of SHARED.entries()) {
+  (index === 0 ? Deno.test : longTest)(
+    `After ${sequence}, the new host b rolls back only if v1 was for all hosts`,
+    async () => {
+      for (const [first, onB] of [["v1", "v1(1,e1)"], ["v1 @a", undefined]]) {
+        const { player, id } = await play(`keep 5; ${first}; join b; ${sequence}`);
+        const act = await player.play(parseStep(`rb ${id}`));
+        const versions = ["a", "b"].map((host) => act.after.get(host).version.text);
+        const expected = ["v1(1,e1)", onB ?? act.before.get("b").version.text];
+        deepEqual([act.exitCode, versions], [onB ? 0 : 1, expected], actText(act));
+      }
+    },
+  );
 }
 
-const ROTATION = "v1 K env=e2 @a; v1 K env=e2 @c";
-
-for (
-  const sequence of [
-    `v1 app=1 env=e1; ${ROTATION}; join b; v2 app=2 env=e2 @b; rb`,
-    `keep 5; v1 R app=1 env=e1; ${ROTATION}; v2 R K app=2; v2 K env=e3 @a; v2 K env=e3 @c; join b; rb v1`,
-  ]
-) {
-  Deno.test(`A host that joins after a zone-by-zone secret rotation can roll back: ${sequence}`, async () => {
-    const steps = parseSequence(sequence);
-    const player = await new Player(["a", "c"], steps).start();
-    for (const step of steps) await player.play(step);
-    const act = player.acts.at(-1);
-    deepEqual([act.exitCode, endText(act).split(", ")[0]], [0, "v1(1,e2) v1(1,e2) v1(1,e2)"], actText(act));
-  });
-}
+Deno.test("A host that joins after a zone-by-zone secret rotation can roll back and keep the secret", async () => {
+  const rotation = (payload, env) => `${payload} K env=${env} @a; ${payload} K env=${env} @c`;
+  const sequence = `keep 5; join c; v1 R; ${rotation("v1", "e2")}; v2 R K app=2; ${
+    rotation("v2", "e3")
+  }; v2 S R K; join b; rb v1 K`;
+  const act = (await play(sequence)).player.acts.at(-1);
+  deepEqual([act.exitCode, endText(act)], [0, "v1(1,e3) v1(1,e3) v1(1,e3), retained v1"], actText(act));
+});

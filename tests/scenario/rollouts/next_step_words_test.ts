@@ -34,7 +34,7 @@ const MESSAGES = [{
   ],
   hidden: [`${JOB}; v3 R K app=3; rb; rb`, "v2 K app=2 @a; v3 A K app=3 fail=a; rb"],
 }, {
-  pattern: /^Warning: the rollback also undoes a separate update that sent env\. /m,
+  pattern: / would undo a separate update of the file env on /,
   shown: [
     `${JOB}; v2 R K env=e2; rb v1`,
     `keep 5; ${JOB}; v2 R K env=e2; v3 R K app=3; rb v1`,
@@ -50,15 +50,9 @@ const MESSAGES = [{
   ],
   hidden: [`${JOB}; rb fail=a; rb @a; rb @b`],
 }, {
-  pattern:
-    /files of 'v2@\w+' could change the file env on b \(unreachable\)\. Add -file=env, or .* omit -retain\. If b is gone for good, [^.]*$/,
-  shown: ["v2 K env=stage @a; down b; v3 R K app=3 @a", "v2 K env=stage @a; down b; v3 R K"],
-  hidden: ["v2 K env=stage @a; down b; v3 K app=3 @a"],
-}, {
-  pattern:
-    /could change the file env on b \(unreachable\)\. .* select only hosts that have the same files\. If b is gone for good, [^.]*$/,
-  shown: ["v2 K env=stage @a; down b; v3 K app=3"],
-  hidden: [],
+  pattern: /-retain would offer the file env to b \(unreachable\), .* If b is gone for good, [^.]*$/,
+  shown: ["v2 K env=stage @a; down b; v3 R K app=3", "v2 K env=stage @a; down b; v3 R K"],
+  hidden: ["v2 K env=stage @a; down b; v3 K app=3", "v2 K env=e2; down b; v3 R K app=3"],
 }, {
   pattern: /^Nothing is left to do: no host has v3\. .* run: serf rollback deploy v1$/,
   shown: ["restart", "restart @b; restart", "v2 K", "restart @a fail=a; restart"].map((repair) =>
@@ -81,8 +75,8 @@ const MESSAGES = [{
 }, {
   pattern: /^Files that change: app, env$/m,
   shown: [
-    `${JOB}; join c; v2 K env=e2 @c; rb v1`,
-    `${[..."cdefghi"].map((host) => `join ${host}; `).join("")}${JOB}; v2 K env=e2 @i; rb v1`,
+    `${JOB}; join c; v3 R app=3 env=e2; rb v1`,
+    `${[..."cdefghi"].map((host) => `join ${host}; `).join("")}${JOB}; v3 K env=e2 @i; rb v1`,
     "v2 R app=2 env=e2; lose a; rb v1 @a",
   ],
   hidden: [`${JOB}; join c; rb`, `${JOB}; join c; rb v1 @c`],

@@ -8,7 +8,6 @@ import {
 import { markRuns } from "../../../lib/deploy/records/marked_runs.ts";
 import { withIntents } from "../../../lib/deploy/records/inferred_intents.ts";
 import { withLateCatchUps } from "../../../lib/deploy/rollback/history.ts";
-import { leftOutHosts } from "../../../lib/deploy/rollback/left_out.ts";
 import { decideRetention } from "../../../lib/deploy/rollback/retention.ts";
 import { fallbacksOf, routesOf } from "../../../lib/deploy/rollback/routes.ts";
 import { markLastRelease, markOwnRelease, markReleasesAfter } from "../../../lib/deploy/rollback/scope.ts";
@@ -114,22 +113,6 @@ Deno.test("-auto-rollback undoes its own rollout and its canary, even if a later
   deepEqual(markOwnRelease(history, identity("v2"), at(30)), { versions: [identity("v2")], since: at(20) });
   const before = historyOf({ hosts: { a: "v1@10 v2@20", b: "v1@10", c: "v0@5" } });
   deepEqual(fallbacksOf(before, markOwnRelease(before, identity("v2"))).map(text), ["v1", "v0"]);
-});
-
-Deno.test("A host that joined later with different files is left out of a rollback, even if no member remembers their release", () => {
-  const leftOut = (filesOfB) => {
-    const onlyA = (text) =>
-      runsOf(text).map((release) => ({ ...release, targets: ["a"], isSelection: true }));
-    const history = historyOf({
-      hosts: {
-        a: ["v1+ab@10 v2+cd@20", { member: "a", releases: onlyA("v1+ab@10 v2+cd@20") }],
-        b: [`v2+${filesOfB}@30`, { member: "b", releases: [] }],
-      },
-    });
-    const destinations = new Map([["a", identity("v1+ab")], ["b", identity("v1+ab")]]);
-    return leftOutHosts(history, destinations, undefined).flatMap(({ members }) => members);
-  };
-  deepEqual([leftOut("cd"), leftOut("ef")], [[], ["b"]]);
 });
 
 Deno.test("A rollback's mark applies only to the version's runs between its release and the rollback", () => {

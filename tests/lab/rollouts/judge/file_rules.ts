@@ -30,6 +30,7 @@ export class FileRules {
   judge(): void {
     const { world, verdicts } = this;
     for (const run of world.runs) this.#files(run);
+    for (const host of world.hosts) this.#changes(host);
     for (const command of world.rollouts) this.#drain(command);
     for (const crash of world.crashes) verdicts.expect("crash", false, world.nowMs, crash);
     const story = world.timeline(true);
@@ -101,6 +102,58 @@ export class FileRules {
     expect(build.payload === payload, `has the payload ${payload}, but the files of ${build.payload}`);
     expect((named ?? build) === build, `of ${named?.command.label} has got the set ${build.number}`);
     if (build.command.has("keep-files")) this.#keptFiles(run, build);
+  }
+
+  /** A host replaces, adds or removes a file only if a command meant that change for it. */
+  #changes(host: Host): void {
+    for (const run of host.runs.filter(({ files }) => files?.size)) {
+      const earlier = runsBefore(run);
+      const had = earlier.at(-1)?.files ?? new Map();
+      const names = had.size === 0 ? [] : [...new Set([...had.keys(), ...run.files!.keys()])];
+      for (const name of names.filter((each) => !isSame(had.get(each), run.files!.get(each)))) {
+        const text = `run #${run.number} changes the file ${name}, which nobody meant for ${host.name}`;
+        this.verdicts.expect("meant", this.#isMeant(run, name, earlier), run.startMs, text);
+      }
+    }
+  }
+
+  #isMeant(run: Run, name: string, earlier: readonly Run[]): boolean {
+    const { host, payload, startMs } = run;
+    const content = run.files!.get(name);
+    const selects = (command: Command) =>
+      command.startMs <= startMs && (!command.hasSelection || command.values("node").includes(host.name));
+    const hasNamed = ({ command, files }: Build) =>
+      selects(command) &&
+      (content ? isEqual(files.get(name), content) : command.values("drop").includes(name));
+    // A command whose leader was lost has no result. One that failed counts if a later one repeats its payload.
+    const counts = ({ command }: Build) =>
+      command.hasFollowed(run) || !command.results.some(({ text }) => /FAILED/.test(text)) ||
+      command.payload === payload;
+    if (this.builds.some((build) => hasNamed(build) && counts(build))) return true;
+    const commands = this.world.commands.filter((command) => command.startMs <= startMs);
+    const mayGoBack = commands.some((command) => command.isRollback || command.has("auto-rollback"));
+    const reuses = commands.some((command) =>
+      selects(command) && command.payload === payload && command.values("file").length === 0
+    );
+    const hadIt = earlier.some(({ files }) => isSame(files?.get(name), content));
+    if (hadIt && (mayGoBack || reuses || earlier.at(-1)!.outcome !== "ok")) return true;
+    const wasForAll = this.builds.some((build) =>
+      !build.command.hasSelection && this.#buildOf(run) === build
+    );
+    if (mayGoBack && wasForAll) return true;
+    // A promotion: another host had the same file as this one, before its first run with this payload or since.
+    const own = [earlier.at(-1), earlier.findLast(({ outcome }) => outcome === "ok")].map((each) =>
+      each?.files?.get(name)
+    );
+    return commands.some((command) =>
+      selects(command) && !command.isRollback && command.values("file").length === 0
+    ) &&
+      this.world.runs.some((other) =>
+        other.host !== host && other.startMs < startMs && isSame(other.files?.get(name), content) &&
+        runsBefore(other).some((each) =>
+          each.payload !== other.payload && own.some((had) => isSame(each.files?.get(name), had))
+        )
+      );
   }
 
   /**
@@ -206,4 +259,14 @@ function areEqual(a: Build["files"], b: Build["files"]): boolean {
 
 function isEqual(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   return a !== undefined && b !== undefined && Buffer.compare(a, b) === 0;
+}
+
+function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  return a === b || isEqual(a, b);
+}
+
+/** The host's earlier runs with files, since it was last built. */
+function runsBefore({ host, number, startMs }: Run): Run[] {
+  const builtMs = host.buildsMs.findLast((ms) => ms <= startMs)!;
+  return host.runs.filter((each) => each.files && each.number < number && each.startMs >= builtMs);
 }

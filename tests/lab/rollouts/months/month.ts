@@ -176,7 +176,11 @@ export class Month {
       await this.#run({ line: `rollback -node=${host.name} ${NAME}`, goal: good, hosts: [host] });
     }
     const isNamed = this.#current !== bad || this.#dice.percent(25);
-    await this.#moveTo(good, isNamed ? `rollback ${NAME} ${good.payload}` : `rollback ${NAME}`);
+    // The team wants the old code, but not a secret that it has replaced.
+    await this.#moveTo(
+      { ...good, env: this.#current.env },
+      isNamed ? `rollback ${NAME} ${good.payload}` : `rollback ${NAME}`,
+    );
   }
 
   #promote(version: Version): Promise<void> {

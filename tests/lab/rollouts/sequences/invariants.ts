@@ -13,6 +13,7 @@ import {
   partsOf,
   type Version,
 } from "./act.ts";
+import { FileChecker } from "./file_checker.ts";
 import { isOrder, type Order } from "./notation.ts";
 import { hasSelection, isWrongFor, Past } from "./past.ts";
 import { restartsBadly } from "./restart_invariant.ts";
@@ -35,6 +36,7 @@ export interface Violation {
 
 export class Judge {
   readonly #past = new Past();
+  readonly #files = new FileChecker();
 
   /** Call it for each step, in their order. */
   judge(act: Act): Violation[] {
@@ -46,6 +48,7 @@ export class Judge {
       )
       : [...catchesUpWithTakenBack(act, past)].map((text) => ({ kind: "1 catch-up", text }));
     for (const text of spreadsOthersVersion(act, past)) violations.push({ kind: "10 left-out", text });
+    for (const text of this.#files.judge(act)) violations.push({ kind: "13 file", text });
     past.add(act);
     return violations;
   }
@@ -118,10 +121,14 @@ function* catchesUpWithTakenBack({ runs, step }: Act, past: Past): Findings {
  * 2. It passes over no version that has worked and is not marked bad. A suggestion names one version for all hosts, so it
  * may pass over one that is wrong for any of them, and over those that the user did not ask for.
  */
-function* passesOver(act: Act, _order: Order, past: Past): Findings {
+function* passesOver(act: Act, order: Order, past: Past): Findings {
   if (!isPlainRollback(act) && !act.isPasted) return;
   for (const { host, version } of act.runs) {
+    // With -keep-files, the version stands for those that differ only in their secret.
+    const isReplaced = ({ payload, app }: Version) =>
+      order.flags.includes("-keep-files") && payload === version.payload && app === version.app;
     const worked = past.workedOn(host).filter(({ payload }) => isUnasked(act) || payload === act.named)
+      .filter((each) => !isReplaced(each))
       .map(({ text }) => text);
     const isOut = (text: string) =>
       text === past.lastChange(act.selected)?.version.text || text === act.before.get(host)!.version?.text ||

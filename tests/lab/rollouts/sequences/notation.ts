@@ -25,6 +25,7 @@
  * | `@a,b`, `max=1` | `-node`, `-max-failures` |
  * | `tag=v1` | `-tag 'version=^v1$'`. Each handler of the sequence then begins by setting that tag |
  * | `app=2`, `env=e2` | `-file=app` and `-file=env` with this content: the code and the secret |
+ * | `drop=env` | `-drop=env` |
  * | `x22` | so many times |
  * | `fail=a` | the command's first run on `a` fails, and the check of `a` fails until a run succeeds |
  * | `die=a` | `a` dies after it has begun the version |
@@ -34,7 +35,7 @@
  */
 
 const FLAGS = { R: "-retain", S: "-skip-current", A: "-auto-rollback", K: "-keep-files" } as const;
-const SETTINGS = ["max", "tag", "app", "env", "fail", "die", "upto", "stop", "crash"] as const;
+const SETTINGS = ["max", "tag", "app", "env", "drop", "fail", "die", "upto", "stop", "crash"] as const;
 const INCIDENTS = [
   "join",
   "down",

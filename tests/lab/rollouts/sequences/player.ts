@@ -114,7 +114,15 @@ export class Player {
     const max = words.filter((word) => word.startsWith("-max-failures=")).map((word) =>
       `max=${word.split("=")[1]}`
     );
-    return parseStep(["rb", ...version, ...max, ...nodes.length > 0 ? [`@${nodes}`] : []].join(" ")) as Order;
+    return parseStep(
+      [
+        "rb",
+        ...version,
+        ...max,
+        ...words.includes("-keep-files") ? ["K"] : [],
+        ...nodes.length > 0 ? [`@${nodes}`] : [],
+      ].join(" "),
+    ) as Order;
   }
 
   #selection({ nodes, tag }: Order): string[] {
@@ -209,7 +217,7 @@ export class Player {
   async #suffer({ kind, words: [subject = "", version] }: Incident): Promise<undefined> {
     const { world } = this;
     const host = world.host(subject);
-    if (kind === "join") this.#hosts.push(host);
+    if ((kind === "join" || kind === "up") && !this.#hosts.includes(host)) this.#hosts.push(host);
     if (kind === "lose") host.rebuild();
     if (kind === "join" || kind === "up" || kind === "lose") host.start();
     if (kind === "nobuild") this.#unbuildable.add(subject);
@@ -257,13 +265,14 @@ export class Player {
   }
 }
 
-function wordsOf({ kind, flags, nodes, max, tag, upto, stop, crash }: Order): string[] {
+function wordsOf({ kind, flags, nodes, max, tag, drop, upto, stop, crash }: Order): string[] {
   if (kind === "event") return [kind, ...flags];
   const observe = `-observe=${upto === "1" || stop ? "5m" : crash === undefined ? "0s" : "10s"}`;
   return [
     ...kind === "restart" ? ["app", kind] : [kind, observe],
     ...flags,
     ...nodes.map((node) => `-node=${node}`),
+    ...drop === undefined ? [] : [`-drop=${drop}`],
     ...max === undefined ? [] : [`-max-failures=${max}`],
     ...tag === undefined ? [] : [`-tag=version=^${tag}$`],
   ];

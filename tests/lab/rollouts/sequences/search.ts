@@ -73,9 +73,13 @@ export async function withAdvice(
   return [verdict, ...pasted];
 }
 
+export function familyOf(seed: number): Family {
+  return FAMILIES[seed % FAMILIES.length]!;
+}
+
 export function randomSequence(seed: number): string[] {
   const random = new SeededRandom(seed, "sequence");
-  const family = FAMILIES[seed % FAMILIES.length]!;
+  const family = familyOf(seed);
   const patterns = family.all;
   const { least, most } = RANDOM_OPERATIONS;
   const length = least + random.below(most - least + 1);

@@ -1,0 +1,158 @@
+/** Refuses a rollout whose files are not meant for a host, and says how to continue. See also kept_files_refusal.ts. */
+import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { listNames } from "../../base/human_text.ts";
+import { shellCommand } from "../../base/shell_command.ts";
+import { type Candidate, type HostFiles, isGranted } from "../file_sets/file_rule.ts";
+import { fileFlags, filesText, rolloutCommandOrPattern, selectionFlags } from "../model/advised_command.ts";
+import { ABSENT, differingFiles, type Grant, isFull, lineageOf, namesIn } from "../model/origins.ts";
+import type { Settings } from "../model/request.ts";
+import { quoted, releasesOf, targetsOf } from "../rollback/history.ts";
+import type { TargetFiles } from "./target_files.ts";
+
+/** The set that a host would get. */
+interface Choice {
+  readonly host: HostFiles;
+  readonly next: Candidate;
+}
+
+/** `files` has the changes that are not meant for the host. */
+interface Change extends Choice {
+  readonly files: readonly string[];
+}
+
+/** @throws {Error} if a change is not meant for its host. */
+export function checkChanges(settings: Settings, changes: readonly Change[]): void {
+  const refused = changes.filter(({ files }) => files.length > 0);
+  if (refused.length === 0) return;
+  const hosts = listNames(refused.map(({ host }) => host.member));
+  const files = [...new Set(refused.flatMap(({ files }) => files))].sort();
+  const { next } = refused[0]!;
+  if (settings.namedFiles.length > 0 || !files.some((name) => namesIn(next.origins).includes(name))) {
+    const them = files.length === 1 ? "it" : "them";
+    const flags = ["-keep-files", ...fileFlags(settings.namedFiles)];
+    const keep = settings.namedFiles.length > 0 ? flags : ["-keep-files", ...codeFlags(refused)];
+    throw new Error(
+      `This rollout lacks the ${filesText(files)}, which ${hosts} would lose. ` +
+        `To remove ${them}, add ${fileFlags(files, []).join(" ")}. ` +
+        `To keep ${them}, run: ${commandWith(settings, keep)}`,
+    );
+  }
+  throw new Error(
+    `The files of ${quoted(next)} would change the ${
+      filesText(files)
+    } on ${hosts}, but were not sent there. ` +
+      codeOnlyAdvice(settings, changes),
+  );
+}
+
+/** Explains that a retained value has only one set. */
+export function differentSetsText(settings: Settings, choices: readonly Choice[]): string {
+  const groups = [...Map.groupBy(choices, ({ next }) => next).entries()];
+  const where = groups.slice(0, 8).map(([next, same]) => `${quoted(next)} on ${listNames(membersOf(same))}`);
+  const [first, ...others] = groups.map(([next]) => next.origins);
+  const files = new Set(others.flatMap((other) => differingFiles(first!, other)));
+  return `The targets have different files, and only one set can be retained: ${where.join("; ")}. ` +
+    `Omit -retain. Or, to give all of them the same ${filesText([...files])}, run: ` +
+    commandWith(settings, ["-keep-files", ...fileFlags([...files])]);
+}
+
+/** Suggests one command for each group of hosts that have the same files apart from the code. */
+function codeOnlyAdvice(settings: Settings, changes: readonly Change[]): string {
+  const code = codeFlags(changes);
+  const behind = changes.filter(({ host, files }) =>
+    files.length > 0 || host.runs.at(-1)?.version !== settings.version
+  );
+  const keyOf = ({ host: { present } }: Change) =>
+    present?.files.filter(({ name, key }) => key !== ABSENT && !code.includes(`-file=${name}`))
+      .map(({ name, key }) => `${name} ${key}`).sort().join();
+  const commands = [...Map.groupBy(behind, keyOf).values()].map((same) =>
+    commandWith({ ...settings, retain: false, filterNodes: membersOf(same), filterTags: {} }, [
+      "-keep-files",
+      ...code,
+    ])
+  );
+  const all = [...new Set([...code, ...fileFlags(changes.flatMap(({ files }) => files))])];
+  const retain = settings.retain
+    ? `Only files that all hosts have can be retained, as with \`${
+      commandWith(settings, ["-keep-files", ...all])
+    }\`. `
+    : "";
+  return `${retain}To deploy only the code, run: ${commands.join(" && ")}`;
+}
+
+/** The flags for the files that may change. If none may, the user has to send the others. */
+function codeFlags(changes: readonly Change[]): string[] {
+  const refused = new Set(changes.flatMap(({ files }) => files));
+  const changed = new Set(
+    changes.flatMap(({ host: { former, present = former }, next: { origins } }) =>
+      present ? differingFiles(present, origins).filter((name) => namesIn(origins).includes(name)) : []
+    ),
+  );
+  const isCode = (name: string) =>
+    changes.some(({ next }) => lineageOf(next.origins, name).codeOf === next.version);
+  const choices = [[...changed].filter((name) => !refused.has(name)), [...changed].filter(isCode), [
+    ...changed,
+  ]];
+  return fileFlags(choices.find(({ length }) => length > 0) ?? []);
+}
+
+/**
+ * New and returning hosts take the retained set, so a file may enter it only if it is meant for the hosts that are away.
+ * They would refuse it, but the leader knows that already if they were targets of a release.
+ * @param meant the grants of this rollout.
+ * @throws {Error} if a file is not meant for such a host.
+ */
+export async function checkRetention(
+  targets: TargetFiles,
+  { origins }: Candidate,
+  meant: readonly Grant[],
+): Promise<void> {
+  const { history, hosts } = targets;
+  const { away, absent, value } = history;
+  const known = targetsOf(releasesOf(history).filter(({ files }) => files));
+  const members = away.filter((member) => known.has(member));
+  if (members.length === 0) return;
+  const retained = value?.files ? await targets.describe({ ...value, holder: "" }) : undefined;
+  const entering = namesIn(origins).filter((name) =>
+    name !== SIGNATURE_FILE && (!retained || differingFiles(retained.origins, origins).includes(name))
+  );
+  const grants = [...origins.grants, ...meant].map(({ hosts, ...grant }) =>
+    hosts === undefined || isFull(hosts) ? grant : { ...grant, hosts }
+  );
+  const isTaken = (name: string) =>
+    hosts.some(({ present }) => present && differingFiles(present, origins).includes(name));
+  const unmeantFor = (member: string) =>
+    entering.filter((name) =>
+      !isGranted(grants, name, member) && !(absent.includes(member) && isTaken(name))
+    );
+  const [first, ...others] = members.filter((member) => unmeantFor(member).length > 0);
+  if (first === undefined) return;
+  const files = [...new Set([first, ...others].flatMap(unmeantFor))];
+  const remedy = absent.includes(first) ? `add ${fileFlags(files).join(" ")}` : "select all hosts";
+  const rest = others.length === 0 ? "" : `, and likewise for ${listNames(others)}`;
+  throw new Error(
+    `-retain would offer the ${filesText(files)} to ${listNames([first, ...others])} (unreachable), ` +
+      `but that was not meant for ${others.length === 0 ? "it" : "them"}. Omit -retain, or ${remedy}. ` +
+      `If ${first} is gone for good, run \`${
+        shellCommand("serf force-leave -prune", { name: first })
+      }\`${rest}`,
+  );
+}
+
+/** The user's command, with other flags for its files. */
+function commandWith(settings: Settings, fileFlags: readonly string[]): string {
+  const { name, payload, retain, autoRollback, skipCurrent, dropped = [] } = settings;
+  const flags = [
+    ...retain ? ["-retain"] : [],
+    ...autoRollback ? ["-auto-rollback"] : [],
+    ...skipCurrent ? ["-skip-current"] : [],
+    ...selectionFlags(settings),
+    ...fileFlags,
+    ...dropped.map((file) => `-drop=${file}`),
+  ];
+  return rolloutCommandOrPattern(flags, name, { payload });
+}
+
+function membersOf(choices: readonly Choice[]): string[] {
+  return choices.map(({ host }) => host.member);
+}

@@ -1,0 +1,81 @@
+/** Collects which files a command's live targets have, so that the leader can apply the rule of file_rule.ts early. */
+import type { Base } from "../file_sets/command_upload.ts";
+import type { Candidate, HostFiles } from "../file_sets/file_rule.ts";
+import { OriginFinder } from "../file_sets/origin_finder.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
+import { inheritedOrigins } from "../model/inherited_origins.ts";
+import type { Origins } from "../model/origins.ts";
+import type { KnownRelease, PastRun } from "../model/release.ts";
+import { identityOf } from "../model/version_identity.ts";
+import { type DeploymentHistory, isForAllHosts, isRunning, releasesOf } from "../rollback/history.ts";
+
+export class TargetFiles {
+  readonly history: DeploymentHistory;
+  /** The targets that take files and have answered. */
+  readonly hosts: readonly HostFiles[];
+  readonly #leader: LeaderContext;
+  readonly #finder: OriginFinder;
+  readonly #releases: readonly KnownRelease[];
+
+  static async of(leader: LeaderContext, history: DeploymentHistory): Promise<TargetFiles> {
+    const { name, value } = history;
+    const finder = new OriginFinder(releasesOf(history), value, (set) => leader.files.listOf(name, set));
+    const hosts = [...history.hosts.values()].filter(({ takesFiles }) => takesFiles)
+      .map(({ member, runs }) => finder.host(member, runs.filter(({ wasCurrent }) => !wasCurrent)));
+    const live = new TargetFiles(leader, history, finder, await Promise.all(hosts));
+    return new TargetFiles(
+      leader,
+      history,
+      finder,
+      await Promise.all(live.hosts.map((host) => live.#withFormer(host))),
+    );
+  }
+
+  private constructor(
+    leader: LeaderContext,
+    history: DeploymentHistory,
+    finder: OriginFinder,
+    hosts: readonly HostFiles[],
+  ) {
+    this.history = history;
+    this.hosts = hosts;
+    this.#leader = leader;
+    this.#finder = finder;
+    // A rollout's own release is known by the time of its turn.
+    this.#releases = releasesOf(history).filter((release) => !isRunning(history, release));
+  }
+
+  /**
+   * Finds a set's origins, and adds what the hosts know about the same files.
+   * @returns undefined if no live member knows the set.
+   */
+  async describe(set: Base, stored?: Origins): Promise<Candidate | undefined> {
+    const { version, files: id, holder } = set;
+    stored ??= this.#runs.find(({ files, origins }) => files === id && origins)?.origins ??
+      (await this.#leader.files.search.byId({ name: this.history.name, version, id }, holder))?.origins;
+    const found = await this.#finder.set(set, stored);
+    return found && { ...found, origins: this.complete(found.origins, [found.origins]) };
+  }
+
+  /** @param sources they are preferred to the hosts' origins. See {@linkcode inheritedOrigins}. */
+  complete(contents: Origins, sources: readonly Origins[]): Origins {
+    const own = this.hosts.flatMap(({ present, working }) => [working, present]);
+    const all = [...sources, ...own, ...this.#runs.map(({ origins }) => origins)];
+    return inheritedOrigins(contents, all.filter((each) => each !== undefined));
+  }
+
+  /** A host without files is not new if its last release was for none of the targets that have files. */
+  async #withFormer(host: HostFiles): Promise<HostFiles> {
+    if (host.present !== undefined) return host;
+    const release = this.#releases.findLast(({ files, targets }) => files && targets?.includes(host.member));
+    const isApart = release !== undefined && !isForAllHosts(this.history, release) &&
+      !this.hosts.some(({ member, present }) => present && release.targets!.includes(member));
+    if (!isApart) return host;
+    const set = await this.describe({ ...identityOf(release), holder: "" });
+    return { ...host, former: set?.origins ?? { files: [], grants: [] } };
+  }
+
+  get #runs(): PastRun[] {
+    return [...this.history.hosts.values(), ...this.history.others].flatMap(({ runs }) => runs);
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * The rule that a host replaces, adds or removes a file only if someone meant that change for it. Every host applies it
+ * before a run. A leader applies it to the live hosts too, so that it can refuse before any of them has changed. See
+ * file-rules.md.
+ */
+import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import {
+  ABSENT,
+  differingFiles,
+  type Grant,
+  isFull,
+  isListed,
+  type Lineage,
+  lineageOf,
+  namesIn,
+  type Origins,
+} from "../model/origins.ts";
+import type { PastRun } from "../model/release.ts";
+import { renamedArchives } from "../model/renamed_archives.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
+
+export type FileRun = Pick<PastRun, "version" | "files" | "revision" | "state" | "isTakenBack" | "origins">;
+
+export interface HostFiles {
+  readonly member: string;
+  /** The runs whose handlers started, oldest first. */
+  readonly runs: readonly FileRun[];
+  /** The files of the last run, and of the last successful run. Undefined if that run had none. */
+  readonly present: Origins | undefined;
+  readonly working: Origins | undefined;
+  /**
+   * For a host without files that was once sent a set of its own, and has lost it or never ran it: what the leader knows
+   * of that set.
+   */
+  readonly former?: Origins;
+}
+
+/** A version with files. */
+export interface Candidate extends VersionIdentity {
+  readonly origins: Origins;
+}
+
+/**
+ * The changes that this version would make on the host, but that were not meant for it.
+ * @param meant the grants of the command that is running, which has selected the host. Undefined for a catch-up.
+ */
+export function unmeantFiles(host: HostFiles, next: Candidate, meant?: readonly Grant[]): string[] {
+  const { member, runs, former, present = former, working } = host;
+  if (present === undefined) return meant === undefined ? withheldFiles(member, next.origins) : [];
+  const last = runs.at(-1);
+  const grants = [
+    ...(meant ?? []).map(({ hosts: _, ...grant }) => grant),
+    ...next.origins.grants.filter(({ stamp }) => stamp > stampOf(last)),
+  ];
+  const renamed = [...renamedArchives(present, next.origins).values()];
+  // A failed run has not removed the files that it lacks, and no longer counts at all once it is rolled back.
+  const isRegained = (name: string) =>
+    working !== undefined && lineageOf(working, name).key === lineageOf(next.origins, name).key &&
+    (last?.isTakenBack || lineageOf(present, name).key === ABSENT);
+  return differingFiles(present, next.origins).filter((name) =>
+    (former === undefined || namesIn(next.origins).includes(name)) &&
+    name !== SIGNATURE_FILE && !renamed.includes(name) && !isRegained(name) &&
+    !grants.some((grant) => allows(grant, { ...host, present }, next, name))
+  );
+}
+
+function allows(grant: Grant, host: HostFiles, next: Candidate, name: string): boolean {
+  const { kind, names, over, id, undoes, shared = [], isWhole } = grant;
+  const { member, runs, present, working = present } = host;
+  const { version, files = "" } = runs.at(-1) ?? {};
+  const { key, codeOf, replaces } = lineageOf(next.origins, name);
+  // A rollback cannot name the files that only a host which is down has.
+  if (!names.includes(name) && (undoes === undefined || key !== ABSENT)) return false;
+  if (kind === "named") {
+    return covers(grant, member) && (over ?? lineageOf(present!, name).key) === lineageOf(present!, name).key;
+  }
+  if (kind === "promoted") {
+    const isReplaced = (own: Origins | undefined) => replaces?.includes(lineageOf(own!, name).key) ?? true;
+    return covers(grant, member) && codeOf !== version && [present, working].some(isReplaced);
+  }
+  const hasRun = id !== undefined && runs.some((run) => run.files === id);
+  const wasSent = covers(grant, member) || isGranted(next.origins.grants, name, member);
+  const isMeant = undoes === undefined
+    ? hasRun && covers(grant, member)
+    : runs.findLast(({ state }) => state === "ok")?.files === id ||
+      undoes.includes(files) && (hasRun || wasSent && shared.includes(files));
+  return isMeant && (isWhole || !undoneUpdates(host, { ...next, files: id! }).includes(name));
+}
+
+function covers({ hosts }: Grant, member: string): boolean {
+  return hosts === undefined || isListed(hosts, member);
+}
+
+/** True if a command has sent or promoted the file to the member at some time. */
+export function isGranted(grants: readonly Grant[], name: string, member: string): boolean {
+  return grants.some((grant) =>
+    grant.kind !== "restored" && grant.names.includes(name) && covers(grant, member)
+  );
+}
+
+export function ungrantedFiles(member: string, origins: Origins): string[] {
+  return namesIn(origins).filter((name) => !isGranted(origins.grants, name, member));
+}
+
+/** The files that no command has meant for all hosts. */
+export function limitedFiles({ files, grants }: Origins): Lineage[] {
+  const general = grants.filter(({ hosts }) => hosts === undefined);
+  return files.filter(({ name, key }) =>
+    key !== ABSENT && !general.some(({ names }) => names.includes(name))
+  );
+}
+
+/** A host without files is new, unless it was left out when the set was retained, and has been rebuilt since. */
+function withheldFiles(member: string, origins: Origins): string[] {
+  return namesIn(origins).filter((name) => {
+    const grants = origins.grants.filter(({ names }) => names.includes(name));
+    return grants.some(({ except = "" }) => isListed(except, member) || isFull(except)) &&
+      !grants.some((grant) => covers(grant, member));
+  });
+}
+
+/** The files that were updated separately since an earlier version, and that going back to it would change again. */
+export function undoneUpdates({ runs, working }: HostFiles, earlier: Candidate): string[] {
+  if (working === undefined) return [];
+  const run = runs.findLast(({ files }) => files === earlier.files);
+  const since = run ? stampOf(run) : Math.max(0, ...earlier.origins.files.map(({ codeAt }) => codeAt));
+  return differingFiles(working, earlier.origins).filter((name) => {
+    const { codeAt, updatedAt = 0 } = lineageOf(working, name);
+    return name !== SIGNATURE_FILE && updatedAt > since && codeAt <= since;
+  });
+}
+
+/** The grants of a rollout or event that names no files, and therefore reuses a set of its payload. */
+export function reuseGrants({ version, files: id, origins }: Candidate): Grant[] {
+  const code = origins.files.filter(({ codeOf }) => codeOf === version).map(({ name }) => name);
+  return [
+    { kind: "promoted", names: code, stamp: 0 },
+    { kind: "restored", names: namesIn(origins), stamp: 0, id },
+  ];
+}
+
+/** The ID of the set with which the host last ran a payload, unless that was rolled back. */
+export function ownSetOf({ runs }: HostFiles, payload: string): string | undefined {
+  return runs.findLast(({ version, files, isTakenBack }) => version === payload && files && !isTakenBack)
+    ?.files;
+}
+
+/**
+ * Chooses the set for a rollout or event that names no files. A host keeps its own set for the payload, unless it has
+ * missed an update. If no set is meant for the host, the result is the one that {@linkcode unmeantFiles} should refuse.
+ * @param candidates the payload's sets, newest first.
+ * @param preferred the ID of a set that a new host may take in any case, such as the retained one.
+ */
+export function chooseSet(
+  host: HostFiles,
+  candidates: readonly Candidate[],
+  preferred: string | undefined,
+): Candidate | undefined {
+  const own = candidates.find(({ version, files }) => files === ownSetOf(host, version));
+  const isMeant = (next: Candidate) =>
+    host.present === undefined
+      ? next.files === preferred || ungrantedFiles(host.member, next.origins).length === 0
+      : unmeantFiles(host, next, own ? [] : reuseGrants(next)).length === 0;
+  return candidates.find((each) => each !== own && isMeant(each)) ?? own ?? candidates[0];
+}
+
+function stampOf(run: FileRun | undefined): number {
+  return run?.revision?.stamp ?? 0;
+}

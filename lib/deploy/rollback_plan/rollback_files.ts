@@ -1,0 +1,210 @@
+/**
+ * Prepares the files of a rollback. People who roll back their code rarely mean to restore a secret that they replaced in
+ * the meantime, so a rollback that would undo such a _separate update_ needs `-keep-files` or the ID of the set.
+ */
+import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { listNames } from "../../base/human_text.ts";
+import { hasWholeSet } from "../file_choice/file_plan.ts";
+import { exceptionsOf } from "../file_choice/new_origins.ts";
+import { TargetFiles } from "../file_choice/target_files.ts";
+import type { CommandUpload } from "../file_sets/command_upload.ts";
+import { type Candidate, type HostFiles, undoneUpdates } from "../file_sets/file_rule.ts";
+import { contentsOf } from "../file_sets/origin_finder.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
+import { filesText, rollbackToCommand } from "../model/advised_command.ts";
+import { type Grant, hostList, lineageOf, namesIn } from "../model/origins.ts";
+import { restoredBy, type RollbackMark } from "../model/release.ts";
+import type { Settings } from "../model/request.ts";
+import { distinct, identityOf, labelOf, type VersionIdentity } from "../model/version_identity.ts";
+import { earlierVersions } from "../rollback/alternatives.ts";
+import { FilesGone } from "../rollback/gone_files.ts";
+import { type DeploymentHistory, quoted } from "../rollback/history.ts";
+import { RollbackRule } from "../rollback/rollback_rule.ts";
+import type { Routes } from "../rollback/routes.ts";
+
+/** The most undone sets that a grant lists, newest first. A host with an older one refuses its catch-up. */
+const UNDONE_MAX = 32;
+
+/** Hosts that return to the same version, and have the same updates since then. */
+interface Group {
+  readonly hosts: readonly HostFiles[];
+  readonly version: Candidate;
+  readonly updates: readonly string[];
+}
+
+export interface AskedRollback {
+  readonly settings: Settings;
+  readonly mark: RollbackMark;
+  /** The version as the user typed it. */
+  readonly word?: string | undefined;
+  /** With `-keep-files`, this makes the new set. */
+  readonly upload?: CommandUpload | undefined;
+}
+
+export class RollbackFiles {
+  readonly #leader: LeaderContext;
+  readonly #targets: TargetFiles;
+
+  static async of(leader: LeaderContext, history: DeploymentHistory): Promise<RollbackFiles> {
+    return new RollbackFiles(leader, await TargetFiles.of(leader, history));
+  }
+
+  private constructor(leader: LeaderContext, targets: TargetFiles) {
+    this.#leader = leader;
+    this.#targets = targets;
+  }
+
+  /**
+   * @returns the mark, and the settings for the files of the main version.
+   * @throws {Error} if the rollback would undo a separate update without being asked to.
+   */
+  async choose(
+    asked: AskedRollback,
+    routes: Routes,
+  ): Promise<{ mark: RollbackMark; files: Partial<Settings> }> {
+    const { settings, mark, word } = asked;
+    const groups = await this.#groups(routes.destinations, settings.keepFiles);
+    // A plain rollback is asked to undo the updates among its releases.
+    const isUnasked = (host: HostFiles, name: string) =>
+      word !== undefined || settings.keepFiles ||
+      lineageOf(host.working!, name).updatedAt! < (mark.since?.stamp ?? 0);
+    const [first] = groups.filter(({ hosts, updates }) => updates.some((name) => isUnasked(hosts[0]!, name)));
+    const isWhole = settings.isAutomatic || !settings.keepFiles && word !== restoredBy(mark)?.version;
+    const main = routes.main.files ? await this.#targets.describe({ ...routes.main, holder: "" }) : undefined;
+    if (first === undefined || settings.isAutomatic || isWhole && word !== undefined) {
+      const warning = first &&
+        `the rollback also undoes a separate update that sent ${listNames(first.updates)}. ` +
+          "If you still need that update, send it again afterwards with -keep-files";
+      return {
+        mark,
+        files: { ...main && this.#origins(main, mark, isWhole), ...warning && { keptWarning: warning } },
+      };
+    }
+    if (!settings.keepFiles || word === undefined || groups.length > 1 || isSigned(first.version)) {
+      throw new Error(this.#refusalText(asked, groups));
+    }
+    const { set, from } = await this.#keepUpdates(settings, asked.upload!, first);
+    const kept = {
+      ...mark,
+      instead: set.files,
+      versions: mark.versions.filter(({ files }) => files !== set.files),
+    };
+    return {
+      mark: kept,
+      files: { ...this.#origins(set, kept, false), kept: { from, names: first.updates } },
+    };
+  }
+
+  /** The separate updates that `-keep-files` would keep on the way to these versions. */
+  async keptUpdates(destinations: Routes["destinations"]): Promise<readonly string[]> {
+    const [group, ...others] = await this.#groups(destinations, false);
+    return group === undefined || others.length > 0 || isSigned(group.version) ? [] : group.updates;
+  }
+
+  /** @param withSamePayload true to include the updates of hosts that keep their payload. */
+  async #groups(destinations: Routes["destinations"], withSamePayload: boolean): Promise<Group[]> {
+    const withFiles = distinct([...destinations.values()]).filter(({ files }) => files);
+    const versions = await Promise.all(
+      withFiles.map((each) => this.#targets.describe({ ...each, holder: "" })),
+    );
+    const single = this.#targets.hosts.flatMap((host) => {
+      const version = versions.find((each) => each?.files === destinations.get(host.member)?.files);
+      if (version === undefined) return [];
+      const isMoving = host.runs.findLast(({ state }) => state === "ok")?.version !== version.version;
+      return { host, version, updates: isMoving || withSamePayload ? undoneUpdates(host, version) : [] };
+    });
+    const groups = Map.groupBy(
+      single,
+      ({ host, version, updates }) =>
+        `${version.files} ${updates.map((name) => `${name} ${lineageOf(host.working!, name).key}`)}`,
+    );
+    return Array.from(groups.values(), (same) => ({ ...same[0]!, hosts: same.map(({ host }) => host) }));
+  }
+
+  /** Makes a set of the earlier version's files and the updated ones. */
+  async #keepUpdates(
+    { name }: Settings,
+    upload: CommandUpload,
+    { hosts, version: earlier, updates }: Group,
+  ): Promise<{ set: Candidate; from: string }> {
+    const { files } = this.#leader;
+    const { member: holder, runs, working } = hosts[0]!;
+    const present = identityOf(runs.findLast(({ state }) => state === "ok")!);
+    if (!await hasWholeSet(files.search, name, earlier)) throw new FilesGone(earlier);
+    const [old, updated] = await Promise.all(
+      [earlier, present].map((set) => files.listOf(name, { ...set, holder })),
+    );
+    if (old === undefined || updated === undefined) throw new FilesGone(old ? present : earlier);
+    const list = {
+      ...old,
+      files: [
+        ...old.files.filter((file) => !updates.includes(file.name)),
+        ...updated.files.filter((file) => updates.includes(file.name)),
+      ],
+    };
+    const { id } = await upload.finishWith(name, earlier.version, list);
+    const origins = this.#targets.complete(contentsOf(list), [earlier.origins, working!]);
+    return { set: { version: earlier.version, files: id, origins }, from: quoted(present) };
+  }
+
+  /** What lets a host that is away follow the rollback, if that retains its version. */
+  #origins(main: Candidate, mark: RollbackMark, isWhole: boolean): Pick<Settings, "origins" | "meant"> {
+    const { history } = this.#targets;
+    const restored = mark.to ?? main;
+    const rule = new RollbackRule(history, restored);
+    const undone = mark.versions.filter(({ files }) => files).slice(-UNDONE_MAX);
+    const idsOf = (versions: readonly VersionIdentity[]) => versions.map(({ files }) => files);
+    const isMeant = (member: string) => rule.wasSentTo(member);
+    const grant: Grant = {
+      kind: "restored",
+      names: namesIn(main.origins),
+      stamp: 0,
+      id: restored.files,
+      undoes: idsOf(undone),
+      shared: idsOf(undone.filter((version) => rule.isShared(version))),
+      isWhole,
+      ...!rule.isForAll &&
+        { hosts: hostList(history.away.filter(isMeant)), ...exceptionsOf(history, isMeant) },
+    };
+    return { origins: main.origins, meant: [grant] };
+  }
+
+  #refusalText({ settings, word }: AskedRollback, groups: readonly Group[]): string {
+    const { history } = this.#targets;
+    const affected = groups.filter(({ updates }) => updates.length > 0);
+    const files = filesText([...new Set(affected.flatMap(({ updates }) => updates))]);
+    const hosts = listNames(affected.flatMap(({ hosts }) => hosts.map(({ member }) => member)));
+    const { version: main, hosts: [{ runs }] } = affected[0]! as Group & { hosts: [HostFiles] };
+    const commands = (keepsFiles: boolean) =>
+      groups.map(({ hosts, version, updates }) => {
+        const selection = groups.length === 1
+          ? settings
+          : { filterNodes: hosts.map(({ member }) => member), filterTags: {} };
+        const keeps = keepsFiles && updates.length > 0;
+        const target = keeps && word === version.version ? word : `${version.version}@${version.files}`;
+        return rollbackToCommand(settings.name, selection, target, keeps ? ["-keep-files"] : []);
+      }).join(" && ");
+    if (word === undefined && main.version === runs.at(-1)!.version) {
+      const earlier = earlierVersions(history).find(({ version }) => version !== main.version);
+      const command = earlier &&
+        rollbackToCommand(settings.name, settings, labelOf(earlier, earlierVersions(history)), [
+          "-keep-files",
+        ]);
+      return `The last release changed only the ${files}, so -keep-files leaves nothing to roll back. ` +
+        (command ? `To go to ${quoted({ ...earlier, files: "" })}, run: ${command}` : "Omit -keep-files");
+    }
+    const text = `Going back to ${
+      quoted({ ...main, files: "" })
+    } would undo a separate update of the ${files} on ${hosts}`;
+    return affected.some(({ version }) => isSigned(version))
+      ? `${text}. A signed version can only be restored with all its files. To do that, run: ${
+        commands(false)
+      }`
+      : `${text}. To restore all the old files, run \`${commands(false)}\`. ` +
+        `To keep the update, run: ${commands(true)}`;
+  }
+}
+
+function isSigned({ origins }: Candidate): boolean {
+  return namesIn(origins).includes(SIGNATURE_FILE);
+}

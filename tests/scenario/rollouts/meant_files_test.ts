@@ -1,0 +1,244 @@
+/** A host gets only the files that were meant for it. See file-rules.md. */
+import { isRefused } from "../../lab/rollouts/sequences/act.ts";
+import { parseStep } from "../../lab/rollouts/sequences/notation.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { paste, play } from "./sequence_play.ts";
+
+const FIRST = "v1 R app=1 env=e1";
+/** `a` is in staging, and `b` in production. */
+const GROUPS = "v1 app=1 env=prod @b; v1 app=1 env=stage @a";
+const OWN = `${FIRST}; v1 K env=own @b`;
+const ZONES = `${FIRST}; down b; v2 K app=2 @a; v2 K app=2 @b,c; v3 K app=3 @a; v3 R K app=3 @b,c; up b`;
+
+/** The situation, its sequence, and its end on the hosts `a`, `b` and, if the sequence names it, `c`. */
+// deno-fmt-ignore
+const ENDS = [
+  ["a rollout without -file keeps a host's set", `${GROUPS}; v1 @b`, "v1(1,stage) v1(1,prod), exit 0"],
+  ["a rollout without -file keeps each host's set", `${GROUPS}; v1`, "v1(1,stage) v1(1,prod), exit 0"],
+  ["an event keeps each host's set", `${GROUPS}; ev v1`, "v1(1,stage) v1(1,prod), exit 0"],
+  ["a retained event keeps each host's set", `${GROUPS}; down b; ev v1 R; up b`, "v1(1,stage) v1(1,prod), exit 0"],
+  ["each host finds its set of an earlier payload", `${GROUPS}; v2 K app=2 @a; v2 K app=2 @b; v1`, "v1(1,stage) v1(1,prod), exit 0"],
+  ["such a rollout can be rolled back", `${GROUPS}; v2 K app=2 @a; v2 K app=2 @b; v1; rb`, "v2(2,stage) v2(2,prod), exit 0"],
+  ["such an event can be rolled back", `${GROUPS}; v2 K app=2 @a; v2 K app=2 @b; ev v1; rb`, "v2(2,stage) v2(2,prod), exit 0"],
+  ["a new secret under the same payload is not promoted", `${FIRST}; v1 K env=e2 @a; v1`, "v1(1,e2) v1(1,e1), exit 0"],
+  ["a rebuilt host gets its group's set", `v1 app=1 env=prod @b,c; v1 app=1 env=stage @a; lose b; v1 @b`, "v1(1,stage) v1(1,prod) v1(1,prod), exit 0"],
+  ["a rebuilt host gets no other group's set", `${GROUPS}; lose b; v1 @b`, "v1(1,stage) none, exit 1"],
+  ["a rebuilt host keeps no other group's secret", `${GROUPS}; lose b; v2 K app=2`, "v1(1,stage) none, exit 1"],
+  ["an event gives a rebuilt host no other group's set", `${GROUPS}; lose b; ev v1`, "v1(1,stage) none, exit 0"],
+
+  ["a canary is promoted", `${FIRST}; v2 K app=2 @a; v2 S R`, "v2(2,e1) v2(2,e1), exit 0"],
+  ["a canary is promoted with -file", `${FIRST}; v2 K app=2 @a; v2 S R K app=2`, "v2(2,e1) v2(2,e1), exit 0"],
+  ["a canary with two new files is promoted", `${FIRST}; v2 app=2 env=e2 @a; v2 S R`, "v2(2,e2) v2(2,e2), exit 0"],
+  ["a canary is promoted zone by zone", `${FIRST}; v2 K app=2 @a; v2 @b; v2 S R; lose c`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
+  ["a canary is promoted after a failed one", `${FIRST}; v2 app=2 env=e2 @a fail=a; v3 app=3 env=e2 @a; v3 S R`, "v3(3,e2) v3(3,e2), exit 0"],
+  ["a canary is promoted after one failed elsewhere", `${FIRST}; v2 K app=2 @b fail=b; v3 K app=3 @a; v3 S R`, "v3(3,e1) v3(3,e1), exit 0"],
+  ["a second canary is promoted", `${FIRST}; v2 K app=2 @a; v3 K app=3 @a; v3 S R`, "v3(3,e1) v3(3,e1), exit 0"],
+  ["a rebuilt canary is promoted", `${FIRST}; v2 K app=2 @a; v2 K app=2b @a; v2 S R`, "v2(2b,e1) v2(2b,e1), exit 0"],
+  ["a canary that dropped a file is promoted", `${FIRST}; v2 app=2 drop=env @a; v2 S R`, "v2(2,) v2(2,), exit 0"],
+  ["a failed rollout is repeated without -file", `${FIRST}; v2 R K app=2 fail=a; v2 R`, "v2(2,e1) v2(2,e1), exit 0"],
+  ["a host catches up to two promotions", `${FIRST}; down b; v2 K app=2 @a; v2 S R; v3 K app=3 @a; v3 S R; up b`, "v3(3,e1) v3(3,e1), exit 0"],
+
+  ["a canary's own secret is not promoted", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
+  ["a canary's later secret is not promoted", `${FIRST}; v2 K app=2 @a; v2 K env=own @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
+  ["the successor of a canary's secret is not promoted", `${FIRST}; v1 K env=own @a; v2 app=2 env=own2 @a; v2 S R`, "v2(2,own2) v1(1,e1), exit 1"],
+  ["a canary that always gets its own secret is not promoted", `${FIRST}; v2 app=2 env=own @a; v3 app=3 env=own2 @a; v3 S R`, "v3(3,own2) v1(1,e1), exit 1"],
+  ["a canary's secret is not retained while the others are down", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; down b; v2 S R; up b`, "v2(2,own) v1(1,e1), exit 1"],
+  ["a failed rollout to all hosts grants nothing", `${GROUPS}; v2 app=2 env=e2 fail=a; v2 @a; v2 S`, "v2(2,e2) v1(1,prod), exit 1"],
+
+  ["-retain is refused while production is down", `${GROUPS}; down b; v2 R app=2 env=stage @a; up b`, "v1(1,stage) v1(1,prod), exit 1"],
+  ["a forgotten production host refuses staging's version", `${GROUPS}; down b; prune b; v2 R app=2 env=stage @a; up b`, "v2(2,stage) v1(1,prod), exit 0"],
+  ["so does one that only ever caught up", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; up c`, "v2(2,stage) v2(2,stage) v1(1,e1), exit 0"],
+  ["so does one that was rebuilt meanwhile", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; lose c`, "v2(2,stage) v2(2,stage) none, exit 0"],
+  ["the last zone retains while a host of the first is down", `${FIRST}; down b; v2 K app=2 @a,b; v2 R K app=2 @c; up b`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
+
+  ["a rollback spares production that joined later", "v1 app=1 env=stage @a; v2 K app=2 @a; p2 app=p2 env=prod @b; rb v1", "v1(1,stage) p2(p2,prod), exit 1"],
+  ["it does so even if the version was for all hosts", "v1 app=1 env=e1; join c; p2 app=p2 env=prod @c; v2 K app=2 @a,b; rb v1", "v1(1,e1) v1(1,e1) p2(p2,prod), exit 1"],
+  ["a rollback spares production after a failed rollout to all hosts", "p0 app=p0 env=prod @b; v1 app=1 env=stage fail=a; v1 @a; v2 K app=2 @a; p2 K app=p2 @b; rb v1", "v1(1,stage) p2(p2,prod), exit 1"],
+  ["a host that is down doesn't follow such a rollback", "v1 app=1 env=stage @a; v2 R app=2 env=e2; down b; rb; up b", "v1(1,stage) v2(2,e2), exit 0"],
+  ["a host that caught up rolls back to a version that it skipped", `${ZONES}; rb v2`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
+  ["a new host follows a rollback to a secret that went zone by zone", `${FIRST}; v1 K env=e2 @a; v1 K env=e2 @b; v2 R K app=2; join c; rb`, "v1(1,e2) v1(1,e2) v1(1,e2), exit 0"],
+  ["it also does so while it is down", `${FIRST}; v1 K env=e2 @a; v1 K env=e2 @b; v2 R K app=2; join c; down c; rb; up c`, "v1(1,e2) v1(1,e2) v1(1,e2), exit 0"],
+  ["a new host follows a rollback while it is down", `${FIRST}; v2 R K app=2; join c; down c; rb; up c`, "v1(1,e1) v1(1,e1) v1(1,e1), exit 0"],
+  ["a canary that is down follows its rollback", `${FIRST}; v2 K app=2 @b; down b; rb; up b`, "v1(1,e1) v1(1,e1), exit 0"],
+
+  ["a forgotten host keeps its secret", `${OWN}; down b; prune b; v2 R K app=2; up b`, "v2(2,e1) v1(1,own), exit 0"],
+  ["a host that is down keeps its secret", `${OWN}; down b; v2 R K app=2; up b`, "v2(2,e1) v1(1,own), exit 0"],
+  ["it keeps its secret after a rollback too", `${OWN}; down b; v2 R K app=2; rb; up b`, "v1(1,e1) v1(1,own), exit 0"],
+  ["it keeps a file that only it has", "v1 R app=1; v1 K env=own @b; down b; v2 R K app=2; up b", "v2(2,) v1(1,own), exit 0"],
+  ["a host that only caught up gets no canary's secret", `${FIRST}; join c; down c; v1 K env=own @a,b; v2 R K app=2; up c`, "v2(2,own) v2(2,own) v1(1,e1), exit 0"],
+  ["a forgotten host catches up to what was for all hosts", `${FIRST}; down b; prune b; v1 R K env=e2; v2 R K app=2; v3 R K app=3; up b`, "v3(3,e2) v3(3,e2), exit 0"],
+  ["a forgotten host follows a drop", `${FIRST}; down b; prune b; v2 R K app=2 drop=env; v3 R app=3; up b`, "v3(3,) v3(3,), exit 0"],
+
+  ["a host catches up to its group's secret", `${FIRST}; down b; v1 K env=e2 @a,b; v2 R K app=2; up b`, "v2(2,e2) v2(2,e2), exit 0"],
+  ["a host gets its group's secret with the next version", `${FIRST}; down b; v1 K env=e2 @a,b; up b; v2 K app=2`, "v2(2,e2) v2(2,e2), exit 0"],
+  ["a host gets its group's secret without -file", `${FIRST}; down b; v1 K env=e2 @a,b; up b; v1`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["a new host takes the retained set", `${FIRST}; v2 R K app=2 @a,b; join c`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
+  ["a new host takes a rollout that selects it", "v1 app=1 env=e1 @a; v1 @b", "v1(1,e1) v1(1,e1), exit 0"],
+
+  ["-drop removes a file", `${FIRST}; v2 R app=2 drop=env`, "v2(2,) v2(2,), exit 0"],
+  ["-drop removes a kept file", `${FIRST}; v1 R K drop=env`, "v1(1,) v1(1,), exit 0"],
+  ["-drop can be repeated", `${FIRST}; v2 R app=2 drop=env x2`, "v2(2,) v2(2,), exit 0"],
+  ["a rollback removes a file", "v1 R app=1; v2 R app=2 env=e1; rb", "v1(1,) v1(1,), exit 0"],
+  ["an earlier payload doesn't remove a file", "v1 R app=1; v2 R app=2 env=e1; v1", "v2(2,e1) v2(2,e1), exit 1"],
+
+  ["an earlier payload doesn't revive a secret", `${FIRST}; v2 R K app=2; v2 R K env=e2; v1`, "v2(2,e2) v2(2,e2), exit 1"],
+  ["a rotation can be rolled back", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb`, "v2(2,e1) v2(2,e1), exit 0"],
+  ["a rebuilt archive doesn't block a rollback", `${FIRST}; v2 R K app=2; v2 R K app=2b; rb v1`, "v1(1,e1) v1(1,e1), exit 0"],
+  ["-keep-files never keeps code", `${FIRST}; v2 R K app=2; v2 R app=2b env=e2; rb v1 K`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["a secret that was sent again unchanged is not code", `${FIRST}; v2 R app=2 env=e1; v2 R K env=e2; rb v1 K`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["a file that a later payload changed is code", `${FIRST}; v2 R app=2 env=e2; v2 R K env=e3; rb v1`, "v1(1,e1) v1(1,e1), exit 0"],
+  ["-auto-rollback is not refused", `${FIRST}; v2 K app=2 @a fail=a; v2 K env=e2 @a; v2 A app=2 env=e2 fail=b`, "v1(1,e1) v1(1,e1), exit 1"],
+  ["new and returning hosts get the kept files", `${FIRST}; v2 R K app=2; v2 R K env=e2; down b; rb v1 K; up b; join c`, "v1(1,e2) v1(1,e2) v1(1,e2), exit 0"],
+  ["a rollback with -keep-files can be finished", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K fail=b; rb v1 K`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["it can be repeated", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K x2`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["it can be repeated if no host began it", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K nobuild; rb v1 K`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["later commands build on the kept files", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K; v3 R K app=3; rb v1`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["a host that is down keeps its update", `${FIRST}; v2 R K app=2; v2 K env=own @b; down b; rb v1; up b`, "v1(1,e1) v2(2,own), exit 0"],
+  ["a host that missed a rotation doesn't go back to the old secret", `${FIRST}; down b; v1 K env=e2; v2 R K app=2; up b; rb @b`, "v2(2,e2) v2(2,e2), exit 1"],
+];
+
+for (const [situation, sequence, expected] of ENDS) {
+  Deno.test(`Files: ${situation}`, async () => {
+    const hosts = /[@, ]c\b/.test(sequence) && !sequence.includes("join c") ? ["a", "b", "c"] : ["a", "b"];
+    const { act, end, story } = await play(sequence, hosts);
+    equal(`${end.split(", ")[0]}, exit ${act.exitCode}`, expected, story);
+  });
+}
+
+const lastCommand = (text) => /run: (serf .*)$/m.exec(text)[1];
+const quotedCommand = (text) => /`(serf .*?)`/.exec(text)[1];
+
+/** The refused sequence, its message, which of its commands is pasted, and the end. */
+// deno-fmt-ignore
+const REFUSALS = [
+  [`${FIRST}; v2 R app=2`, /lacks the file env, which a and b would lose\. To remove it, add -drop=env\./, lastCommand, "v2(2,e1) v2(2,e1), retained v2"],
+  [`${OWN}; v2 K app=2 @b; v2 S R`, /would change the file env on a, but were not sent there/, lastCommand, "v2(2,e1) v2(2,own), retained v1"],
+  [`${OWN}; v2 K app=2 @b; v2 S R`, /Only files that all hosts have can be retained/, quotedCommand, "v2(2,new) v2(2,new), retained v2"],
+  [`${OWN}; v1 R`, /only one set can be retained: 'v1@\w+' on a; 'v1@\w+' on b/, lastCommand, "v1(1,new) v1(1,new), retained v1"],
+  [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1`, /would undo a separate update of the file env on a and b/, lastCommand, "v1(1,e2) v1(1,e2), retained v1"],
+  [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1`, /To restore all the old files/, quotedCommand, "v1(1,e1) v1(1,e1), retained v1"],
+  [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb K`, /The last release changed only the file env/, lastCommand, "v1(1,e2) v1(1,e2), retained v1"],
+  [`${FIRST}; v2 R K app=2; v2 K env=own @b; rb v1`, /separate update of the file env on b\./, lastCommand, "v1(1,e1) v1(1,own), retained v2"],
+  [`${FIRST}; v2 R K app=2; v2 K env=own @b; rb v1 K`, /separate update of the file env on b\./, quotedCommand, "v1(1,e1) v1(1,e1), retained v1"],
+];
+
+for (const [sequence, pattern, commandIn, expected] of REFUSALS) {
+  Deno.test(`'${sequence}' is refused with ${pattern}, and its command works`, async () => {
+    const { player, act, story } = await play(sequence);
+    ok(isRefused(act), story);
+    match(act.output.at(-1), pattern);
+    equal(await paste(player, commandIn(act.output.at(-1)), { app: "2", env: "new" }), expected, story);
+  });
+}
+
+Deno.test("A host that refuses its catch-up stays in service, and says which command sends the file", async () => {
+  const { player } = await play(`${OWN}; down b; v2 R K app=2; up b`);
+  const { world } = player;
+  const { output } = await world.run(world.hosts[0], "deployed deploy");
+  match(output, /v2@?\w* would change the file env, but that was not meant for this host/);
+  match((await world.run(world.hosts[0], "members -tag web=.+")).output, /^b /m);
+  const command = quotedCommand(output);
+  equal(
+    await paste(player, command.replace(" -file=env", ""), { app: "2" }),
+    "v2(2,e1) v2(2,own), retained v2",
+  );
+  equal(await paste(player, command, { env: "e1" }), "v2(2,e1) v2(2,e1), retained v2");
+});
+
+Deno.test("A host that a rollback spares doesn't count as a failure, and its message has a command", async () => {
+  const { player, act, story } = await play(
+    "v1 app=1 env=stage @a,c; v2 K app=2 @a,c; p2 app=p2 env=prod @b; rb v1",
+    ["a", "b", "c"],
+  );
+  deepEqual(act.runs.map(({ host }) => host), ["a", "c"], story);
+  const line = act.output.find((each) => each.startsWith("b "));
+  match(line, /FAILED .* it must not get the files app and env of 'v1@\w+'/);
+  match(await paste(player, quotedCommand(line), { app: "1", env: "prod" }), /^v1\(1,stage\) v1\(1,prod\) /);
+});
+
+Deno.test("A -tag filter selects a host that the cluster has forgotten, if the host has the tag", async () => {
+  for (const [role, expected] of [["web", "v2(2,e2)"], ["db", "v1(1,e1)"]]) {
+    const { player } = await play(`${FIRST}; down b; prune b`, ["a", "b"], ({ world }) => {
+      world.host("a").reconfigure({ tags: { role: "web" } });
+      world.host("b").reconfigure({ tags: { role } });
+    });
+    await paste(player, "rollout -retain -tag role=^web$ -file=app -file=env deploy v2", {
+      app: "2",
+      env: "e2",
+    });
+    equal((await player.play(parseStep("up b"))).after.get("b").version.text, expected);
+  }
+});
+
+Deno.test("A rollout that was queued behind one that adds a file is refused at its turn", async () => {
+  const { player } = await play("v1 R app=1; v2 R app=2 env=e1 upto=1; v3 R app=3 upto=0");
+  await player.world.pass(700_000);
+  const [, , queued] = player.acts;
+  match(queued.output.at(-1), /lacks the file env/);
+  ok(!player.world.runs.some(({ payload }) => payload === "v3"));
+});
+
+Deno.test("An archive may be renamed, but not replaced by an unrelated one", async () => {
+  const { player } = await play("v0 app=0");
+  const { world } = player;
+  const files = {
+    "app-1.2.tgz": "1",
+    "app-1.3.tgz": "2",
+    "app-3fa9c1d.tgz": "3",
+    "keys.tgz": "4",
+    "serf.sig": "5",
+  };
+  await paste(player, "rollout -retain -drop=app -file=app-1.2.tgz -file=serf.sig deploy v1", files);
+  await player.play(parseStep("down b"));
+  await paste(
+    player,
+    "rollout -retain -file=app-1.3.tgz deploy v2 && rollout -retain -file=app-3fa9c1d.tgz deploy v3",
+  );
+  await player.play(parseStep("up b"));
+  await player.rest(10_000);
+  deepEqual([...world.host("b").runs.at(-1).files.keys()], ["app-3fa9c1d.tgz"]);
+  match(
+    (await world.run(world.hosts[0], "rollout -file=keys.tgz deploy v4")).output,
+    /lacks the file app-3fa9c1d\.tgz/,
+  );
+  await paste(player, "rollout -file=app-1.2.tgz deploy v3 && rollback deploy v2");
+  deepEqual([...world.host("a").runs.at(-1).files.keys()], ["app-1.3.tgz"]);
+});
+
+Deno.test("A signed version is only restored whole", async () => {
+  const { player } = await play("v0 app=0");
+  const { world } = player;
+  const sign = (file, payload, text) =>
+    paste(player, `rollout -keep-files -file=${file} -file=serf.sig deploy ${payload}`, {
+      [file]: text,
+      "serf.sig": text,
+    });
+  await sign("env", "v1", "e1");
+  await sign("app", "v2", "2");
+  await sign("env", "v2", "e2");
+  for (const flags of ["", "-keep-files "]) {
+    match(
+      (await world.run(world.hosts[0], `rollback ${flags}deploy v1`)).output,
+      /file env on a and b\. A signed version/,
+    );
+  }
+  const { output } = await world.run(world.hosts[0], "rollback deploy v1");
+  match(await paste(player, lastCommand(output)), /^v1\(0,e1\) v1\(0,e1\)/);
+});
+
+Deno.test("Without encryption, a leader sends no new files unless it is allowed to, but still rolls back", async () => {
+  const { player } = await play(`${FIRST}; v2 R K app=2`);
+  const { world } = player;
+  const [leader] = world.hosts;
+  leader.reconfigure({ options: { ...leader.spec.options, allow_unencrypted_files: false } });
+  void leader.upgrade();
+  await world.pass(20_000);
+  match(
+    (await player.play(parseStep("v3 R K app=3"))).output.at(-1),
+    /encryption is not enforced.* allow_unencrypted_files/,
+  );
+  equal(
+    await paste(player, "rollback deploy && rollout -keep-files deploy v1"),
+    "v1(1,e1) v1(1,e1), retained v1",
+  );
+});

@@ -1,0 +1,41 @@
+/** Plays sequences in the notation of tests/lab/rollouts/sequences/notation.ts, and checks which files the hosts get. */
+import { actText, endText } from "../../lab/rollouts/sequences/act.ts";
+import { FileChecker } from "../../lab/rollouts/sequences/file_checker.ts";
+import { isOrder, parseSequence } from "../../lab/rollouts/sequences/notation.ts";
+import { Player } from "../../lab/rollouts/sequences/player.ts";
+import { deepEqual, equal } from "../../support/assert.ts";
+
+/** `act` is the last command, `end` the state after the last step, and `story` the output of all steps. */
+export async function play(sequence: string, hosts = ["a", "b"], prepare = (_player) => {}) {
+  const steps = parseSequence(sequence);
+  const player = new Player(hosts, steps);
+  prepare(player);
+  await player.start();
+  for (const step of steps) await player.play(step);
+  const { acts, world } = player;
+  const story = acts.map(actText).join("\n");
+  const checker = new FileChecker();
+  deepEqual([...acts.flatMap((act) => checker.judge(act)), ...world.crashes], [], story);
+  return { player, act: acts.findLast(({ step }) => isOrder(step)), end: endText(acts.at(-1)), story };
+}
+
+/**
+ * Runs a suggested command line, in a directory that has these files.
+ * @returns the state afterwards.
+ */
+export async function paste(
+  player: Player,
+  line: string,
+  files: Record<string, string> = {},
+): Promise<string> {
+  const { world } = player;
+  const [leader] = world.hosts;
+  for (const [name, text] of Object.entries(files)) {
+    leader.largeFiles.inputs.set(name, new TextEncoder().encode(text));
+  }
+  for (const command of line.split(" && ")) {
+    const { exitCode, output } = await world.run(leader, command.replace(/^serf |'/g, ""));
+    equal(exitCode, 0, `${command}\n${output}`);
+  }
+  return endText(await player.rest(10_000));
+}
