@@ -195,6 +195,23 @@ Deno.test("contacts: a partition heals, although each side forced the other out"
   equal(site.aliveAt(site.seedHost), "n0 n1");
 });
 
+for (const [how, status, prunes] of [["force-leave", "failed", false], ["a prune", "alive", true]]) {
+  Deno.test(`contacts: ${how} of a member that is ${status} releases the unadvertised address of one that left`, async () => {
+    const site = await joinedByHand(4, { tombstone_timeout: "1h" });
+    const [{ agent }, lost] = site.others;
+    const { departures } = agent.serf;
+    const balancer = site.spares[0].address;
+    departures.onAnswered(balancer, "n0");
+    if (status === "failed") await site.fail(lost);
+    await site.leave(site.seedHost);
+    await prune(site);
+    equal(departures.at(balancer).name, "n0");
+    if (status === "alive") site.cutPower(lost);
+    await site.until(agent.forceLeave(lost.name, prunes));
+    equal(departures.at(balancer), undefined);
+  });
+}
+
 Deno.test("contacts: the first host finds a member that joined while it was leaving", async () => {
   const site = await SeededCluster.form(2, ({ host }) => ({ retry_join: [host] }));
   const [first, second] = site.members;

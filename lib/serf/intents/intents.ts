@@ -78,6 +78,9 @@ export class Intents {
     const stands = prune || reason.kind === "requested" || isCertainEnd(member.reason);
     if (!applyNews(this.#engine, member, stands ? "leaveStands" : "leaveIntent", reason, lTime)) return false;
     if (member.status === MemberStatus.failed && !stands) this.#pendingLeaves.add(node, reason);
+    // A live member that is forced out counts as lost once it fails. After a prune, that failure is not reported.
+    const isForcedOut = member.status === MemberStatus.failed || prune && member.status !== MemberStatus.left;
+    if (isForcedOut) this.#engine.departures.onLost();
     if (member.status === MemberStatus.alive) this.#repairs.onLeaving();
     // A node never erases itself.
     if (prune && node !== localName) {

@@ -31,8 +31,6 @@ export class Departures {
   readonly #localName: string;
   readonly #byAddress = new Map<string, Departure>();
   readonly #aliases = new Map<string, Alias>();
-  /** True if the last member to go did not leave by itself. */
-  #hasLostOne = false;
 
   constructor(table: MemberTable, localName: string) {
     this.#table = table;
@@ -58,9 +56,7 @@ export class Departures {
       );
       return isTaken ? undefined : departure;
     }
-    // A load balancer that has only shown one member may be the way back to the others.
-    const isCutOff = this.#hasLostOne && this.#table.count(MemberStatus.alive) <= 1;
-    return isCutOff ? undefined : this.#aliases.get(String(address))?.departure;
+    return this.#aliases.get(String(address))?.departure;
   }
 
   onAlive({ name, address }: Node): void {
@@ -71,10 +67,20 @@ export class Departures {
   /** @param hasLeft true if the member itself said that it was leaving. */
   onGone({ name, address }: Node, hasLeft: boolean): void {
     if (name === this.#localName) return;
-    this.#hasLostOne = !hasLeft;
-    if (!hasLeft) return this.onAlive({ name, address });
+    if (!hasLeft) {
+      this.#byAddress.delete(String(address));
+      return this.onLost();
+    }
     setNewest(this.#byAddress, String(address), { name }, NODES_MAX);
     for (const alias of this.#aliases.values()) if (alias.name === name) alias.departure = { name };
+  }
+
+  /**
+   * Call this when a member fails or is forced out. It releases the aliases, because one of them may be a load balancer
+   * that has only shown one member so far, and is now the only route to the lost one.
+   */
+  onLost(): void {
+    for (const alias of this.#aliases.values()) alias.departure = undefined;
   }
 
   /**

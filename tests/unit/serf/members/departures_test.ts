@@ -51,3 +51,16 @@ Deno.test("Departures: a load balancer stays in use", () => {
   cutOff.go("b", "failed");
   equal(cutOff.departures.at(ALIAS), undefined);
 });
+
+Deno.test("Departures: a failure releases an unadvertised address, even with peers and after a later leave", () => {
+  const { departures, add, go } = fixture();
+  add("c", 3);
+  add("d", 4);
+  departures.onAnswered(ALIAS, "a");
+  go("a", "left");
+  go("b", "failed");
+  equal(departures.at(ALIAS), undefined);
+  go("c", "left");
+  equal(departures.at(ALIAS), undefined);
+  equal(departures.at(at(1)).name, "a");
+});
