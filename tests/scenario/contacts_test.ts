@@ -316,12 +316,26 @@ testSizes(
   async (size) => {
     const site = await joinedByHand(size);
     await outage(site, 60 * MINUTE, () => site.leave(site.seedHost));
-    const searchMs = (size === 2 ? 5 : 15) * MINUTE;
-    await site.pass(searchMs - 90_000);
+    await site.pass(15 * MINUTE - 90_000);
     ok(await isContacted(site));
-    deepEqual(await site.trafficAtSeed(), SILENCE);
+    if (size === 2) ok(await isContacted(site));
+    else deepEqual(await site.trafficAtSeed(), SILENCE);
     await outage(site, 60 * MINUTE);
     ok(await isContacted(site));
+  },
+);
+
+testSizes(
+  "a first host that left returns, although its network is down past reconnect_timeout",
+  async (size) => {
+    const site = await SeededCluster.form(size, ({ host }) => ({ retry_join: [host] }), SHORT);
+    await site.leave(site.seedHost);
+    site.unplug(site.seedHost);
+    site.start(site.seedHost);
+    await site.pass(20 * MINUTE);
+    site.plugIn(site.seedHost);
+    await site.pass(MINUTE);
+    equal(site.aliveAt(site.seedHost), site.members.map(({ name }) => name).join(" "));
   },
 );
 

@@ -100,7 +100,7 @@ Deno.test("reassembly: an agent with another name at a remembered address is not
 });
 
 for (
-  const options of [{ keep_joining: false }, { rejoin_after_leave: false }, { reconnect_timeout: "20s" }]
+  const options of [{ keep_joining: false }, { rejoin_after_leave: false }]
 ) {
   Deno.test(`reassembly: a host neither searches nor warns after 40 s with ${JSON.stringify(options)}`, async () => {
     const { site, shutDown, boot, hosts: [a, b] } = await formed(2, options);
@@ -110,6 +110,15 @@ for (
     deepEqual([site.aliveAt(a), statusOf(a)], ["n0", "n0 is healthy."]);
   });
 }
+
+Deno.test("reassembly: after reconnect_timeout, a lone host no longer warns, but still searches", async () => {
+  const { site, shutDown, boot, hosts: [a, b] } = await formed(2, { reconnect_timeout: "20s" });
+  await shutDown(a, b);
+  await boot(a);
+  equal(statusOf(a), "n0 is healthy.");
+  await boot(b, 2 * MINUTE);
+  equal(site.aliveAt(a), "n0 n1");
+});
 
 Deno.test("reassembly: force-leave dismisses the warning for good", async () => {
   const { shutDown, boot, hosts: [a, b] } = await formed(2);

@@ -2,8 +2,8 @@
  * Searches for the members that were in the cluster before this member restarted. The join loop decides when to make an
  * attempt. This file decides whom to contact, and when to give up. See joining.md.
  *
- * An old address may belong to another cluster by now, so the search has a time limit, and joins an address only if the
- * expected name answers.
+ * An old address may belong to another cluster by now, so the search joins an address only if the expected name
+ * answers, and ends soon after the first peer. Until then, it must go on: if this member left, nobody is looking for it.
  */
 import { JoinError } from "../../base/errors.ts";
 import { listNames } from "../../base/human_text.ts";
@@ -23,8 +23,8 @@ const ROTATING_MAX = 4;
 
 /**
  * How long to search:
- * - `full`: until the longest `reconnect_timeout` while there is no peer, and for {@linkcode ADDRESS_SEARCH_MS} after the
- *   first peer
+ * - `full`: until {@linkcode ADDRESS_SEARCH_MS} after the first peer. For failed members, no longer than the longest
+ *   `reconnect_timeout`
  * - `untilPeer`: until the first peer
  * - `none`: not at all. Serf still makes its single attempt at startup
  */
@@ -39,6 +39,8 @@ export class SnapshotSearch {
   readonly #logger: Logger;
   readonly #startMs: number;
   #firstPeerMs: number | undefined = undefined;
+  /** True once the longest `reconnect_timeout` has passed since startup. */
+  #hasTimedOut = false;
   #isOver = false;
   #rotation = 0;
   /** Why the latest attempt failed. Undefined before the first attempt. */
@@ -56,10 +58,13 @@ export class SnapshotSearch {
     return this.#isOver;
   }
 
-  /** Undefined once a peer was found, because hosts routinely disappear while a member is down. */
+  /**
+   * Undefined once a peer was found, because hosts routinely disappear while a member is down. Also undefined after
+   * `reconnect_timeout`, so that the last host of a retired cluster doesn't warn forever.
+   */
   get fault(): RejoinFault | undefined {
     const hasFoundPeer = this.#firstPeerMs !== undefined || this.#serf.memberlist.aliveCount > 1;
-    if (this.#error === undefined || hasFoundPeer) return undefined;
+    if (this.#error === undefined || hasFoundPeer || this.#hasTimedOut) return undefined;
     const names = this.#missing().map(({ name }) => name);
     if (names.length === 0) return undefined;
     return { members: names.slice(0, MISSING_NAMES_MAX), count: names.length, error: this.#error };
@@ -74,11 +79,13 @@ export class SnapshotSearch {
       // Failed members are only a last resort, because they may have been pruned while this member was down.
       this.#serf.missing?.forgetFailed();
     }
-    if (nowMs < this.#endMs) return;
-    const names = this.#missing().map(({ name }) => name);
-    if (this.#extent === "full" && names.length > 0) {
-      this.#logger.log(LogLevel.info, `agent: Stopped looking for earlier members: ${listNames(names)}`);
+    const timeoutMs = this.#extent === "full" ? this.#serf.missing?.timeoutMs ?? 0 : Infinity;
+    if (!this.#hasTimedOut && nowMs >= this.#startMs + timeoutMs) {
+      this.#hasTimedOut = true;
+      this.#logStop(this.#serf.missing?.forgetFailed() ?? []);
     }
+    if (nowMs < this.#endMs) return;
+    if (this.#extent === "full") this.#logStop(this.#missing().map(({ name }) => name));
     this.#isOver = true;
     // A member that never found a peer may have had no network at all, so its next run searches again.
     if (this.#firstPeerMs === undefined) this.#serf.missing?.forgetFailed();
@@ -103,6 +110,11 @@ export class SnapshotSearch {
     return result;
   }
 
+  #logStop(names: readonly string[]): void {
+    if (names.length === 0) return;
+    this.#logger.log(LogLevel.info, `agent: Stopped looking for earlier members: ${listNames(names)}`);
+  }
+
   #forgetExpired(): void {
     const names = this.#serf.missing?.forgetExpired() ?? [];
     if (names.length === 0) return;
@@ -117,9 +129,7 @@ export class SnapshotSearch {
 
   get #endMs(): number {
     if (this.#extent === "none") return this.#startMs;
-    if (this.#extent === "untilPeer") return this.#firstPeerMs ?? Infinity;
-    if (this.#firstPeerMs !== undefined) return this.#firstPeerMs + ADDRESS_SEARCH_MS;
-    return this.#startMs + (this.#serf.missing?.timeoutMs ?? 0);
+    return (this.#firstPeerMs ?? Infinity) + (this.#extent === "full" ? ADDRESS_SEARCH_MS : 0);
   }
 
   #missing(): PingTarget[] {

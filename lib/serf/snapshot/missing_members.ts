@@ -42,7 +42,7 @@ export class MissingMembers {
   }
 
   /**
-   * How long a missing member is worth searching for while this node has no peers. The snapshot has no tags, so this is
+   * How long a failed member is worth searching for while this node has no peers. The snapshot has no tags, so this is
    * the longest timeout that any member can have.
    */
   get timeoutMs(): number {
@@ -77,9 +77,14 @@ export class MissingMembers {
     return names;
   }
 
-  /** Forgets the missing members that had already failed. Without this, they would pile up from restart to restart. */
-  forgetFailed(): void {
-    for (const { name } of this.#unknownIn(this.#snapshot.state.failed)) this.#snapshot.forget(name);
+  /**
+   * Forgets the missing members that had already failed. Without this, they would pile up from restart to restart.
+   * @returns their names.
+   */
+  forgetFailed(): string[] {
+    const names = this.#unknownIn(this.#snapshot.state.failed).map(({ name }) => name);
+    for (const name of names) this.#snapshot.forget(name);
+    return names;
   }
 
   /**
