@@ -83,6 +83,16 @@ for (const [source, joining] of Object.entries(START_JOINS)) {
     });
   }
 
+  testSizes(`the doctor reports a host at ${source} that left and came back alone`, async (size) => {
+    const site = await SeededCluster.form(size, joining, SHORT);
+    await site.leave(site.seedHost);
+    equal(await site.rebuildSeed(), "n0");
+    for (const { agent } of site.others) {
+      const { findings } = await site.until(agent.diagnose(false));
+      match(findings.find(({ code }) => code === "clusters-separate").text, /listed in start_join on/);
+    }
+  });
+
   testSizes(`${source} is retried by a lone agent once its member has returned and failed`, async (size) => {
     const site = await SeededCluster.form(size, joining, SHORT);
     await site.leave(site.seedHost);

@@ -92,8 +92,8 @@ function hasFailingCopy(serf: Serf): boolean {
 }
 
 /**
- * Looks for agents that answer at a `retry_join` address, or at another join address that is skipped because its member
- * left, but are not members of this cluster. The requests carry no cluster state, so they never cause a join.
+ * Looks for agents that answer at a `retry_join` address, or at another join address whose member left, but are not
+ * members of this cluster. The requests carry no cluster state, so they never cause a join.
  */
 async function findOutsiders(
   { serf, config, reporter, transport }: AgentParts,
@@ -109,8 +109,8 @@ async function findOutsiders(
   const isOutsider = outsiderFilter(serf);
   const found: Outsider[] = [];
   let room = ADDRESSES_MAX;
-  const look = async (text: string) => {
-    const addresses = await resolveJoinAddress(text, options, platform).catch(() => []);
+  const look = async (text: string, isWanted: (address: Address) => boolean = () => true) => {
+    const addresses = (await resolveJoinAddress(text, options, platform).catch(() => [])).filter(isWanted);
     await Promise.all(
       addresses.filter((to) => isOutsider(to) && !refused.has(to.host) && room-- > 0).map(async (to) => {
         const outsider = await outsiderAt(serf, platform.clock, to);
@@ -119,7 +119,12 @@ async function findOutsiders(
     );
   };
   const texts = [...config.retryJoin, ...serf.departures.skipped.map(String)];
-  await waitAtMost(platform.clock, Promise.all(texts.map(look)), LOOK_MS);
+  const looks = [
+    ...texts.map((text) => look(text)),
+    // An agent with peers doesn't retry `start_join`, so it has had no occasion to skip these addresses.
+    ...config.startJoin.map((text) => look(text, (to) => serf.departures.at(to) !== undefined)),
+  ];
+  await waitAtMost(platform.clock, Promise.all(looks), LOOK_MS);
   return found.toSorted((a, b) => a.address < b.address ? -1 : 1);
 }
 
