@@ -340,7 +340,10 @@ export class EventHandlers {
     await Promise.all(this.#runs.keys());
   }
 
-  /** Moves the queued runs of edited commands to the queues of the new commands. */
+  /**
+   * Moves the queued runs of edited commands to the queues of the new commands. They don't wait for a run of the old
+   * command, because the edit may be the fix for a command that hangs.
+   */
   #handOver(edits: HandlerEdits): void {
     for (const queue of this.#queues.values()) queue.undoStarts();
     // Two handlers can swap their commands, so empty all queues first.
@@ -367,7 +370,6 @@ export class EventHandlers {
           saved: saved && this.#savedFor(handler, saved),
         });
         target.isPaused ||= queue.isPaused;
-        for (const active of queue.running) target.running.add(active);
       }
     }
   }
@@ -506,14 +508,14 @@ export class EventHandlers {
     const { failure, lastLine, answered, end } = await runHandler(this.#context, run);
     void answered.then(() => releaseQuery(event));
     this.#onBegun(run);
-    const queues = [...this.#queues].filter(([, each]) => each.running.delete(run));
+    queue.running.delete(run);
     if (isSerial(run)) this.#isSerialRunning = false;
     this.#metrics.sample(`agent.invoke.${queue.name}`, stats.onEnd(start, failure, lastLine));
     if (failure !== "") this.onFailure(queue.name, failure);
     watcher?.onEnd(end);
-    for (const [, each] of queues) this.#startWaiting(each);
+    this.#startWaiting(queue);
     this.#startNextSerial();
-    for (const [key, each] of queues) if (each.isIdle) this.#queues.delete(key);
+    if (queue.isIdle) this.#queues.delete(script);
   }
 
   #onBegun({ saved }: ScriptRun): void {

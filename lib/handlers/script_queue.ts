@@ -75,7 +75,6 @@ export interface ScriptRun {
 export class ScriptQueue {
   /** The script's name in reports. Stored here because runs can continue after their handler is removed. */
   name: string;
-  /** The runs in progress. After an edit of the command, they include those of the old command. */
   readonly running = new Set<ScriptRun>();
   /** Runs that are waiting for their start to be recorded on disk, oldest first. At most `parallel` entries. */
   readonly starting: { readonly run: ScriptRun; undo: () => void }[] = [];

@@ -338,13 +338,18 @@ for (const [name, [before, after, expected]] of Object.entries(EDITS)) {
       let life = await Life.start(before);
       await life.send(numbers(4));
       const started = [...life.platform.scripts];
+      const runs = [];
       if (way !== "a restart") life.agent.handlers.replace(after.map(parseEventHandler));
       await pass(life.platform, 100);
       if (way === "a reload") {
-        deepEqual(life.platform.scripts, started, "the next run waits for the old command");
+        const texts = life.platform.scripts.map(({ text }) => text);
+        deepEqual(texts, [...new Set(texts)], "each command has one run at a time");
         for (const script of started) script.end();
-      } else life = await Life.start(after, way === "a restart" ? life.stop() : life.kill());
-      const runs = [];
+      } else {
+        const begun = life.platform.scripts.filter((script) => !started.includes(script));
+        runs.push(...begun.map(({ text, input }) => `${text} ${input.trim()}`));
+        life = await Life.start(after, way === "a restart" ? life.stop() : life.kill());
+      }
       for (await pass(life.platform, 100); life.running.length > 0; await pass(life.platform, 100)) {
         runs.push(`${life.platform.scripts[0].text} ${life.running[0]}`);
         life.platform.scripts[0].end();
@@ -353,6 +358,20 @@ for (const [name, [before, after, expected]] of Object.entries(EDITS)) {
       deepEqual(await (await Life.start(after, life.stop())).drain(), []);
     });
   }
+}
+
+for (const retained of [false, true]) {
+  Deno.test(`an edited command does not wait for a hung run of the old one (retained: ${retained})`, async () => {
+    const handler = (command: string) => ({ command, events: ["user:deploy"], retained });
+    const life = await Life.start([handler("x")]);
+    await life.send(numbers(2));
+    life.agent.handlers.replace([parseEventHandler(handler("y"))]);
+    await life.send(["2"]);
+    deepEqual(life.running, ["0", "1"]);
+    life.platform.scripts[1].end();
+    await pass(life.platform, 100);
+    deepEqual(life.running, ["0", "2"]);
+  });
 }
 
 Deno.test("a run is reported, once, if the agent is killed before the handler's script is sure to run", async () => {
