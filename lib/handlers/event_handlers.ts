@@ -8,7 +8,7 @@ import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { type ClusterView, localShare } from "./chosen_member.ts";
 import { DroppedRuns } from "./dropped_runs.ts";
 import { HandlerEdits, type HandlerOutline, outlineOf, tagsText } from "./edited_handlers.ts";
-import { OnceRuns } from "./once_runs.ts";
+import { onceKeyOf, OnceRuns } from "./once_runs.ts";
 import { type SavedBackups, SavedEvents } from "./saved_events.ts";
 import { hashScript, type SavedEvent } from "./saved_records.ts";
 import { commandOf, nameScripts } from "./script_names.ts";
@@ -117,7 +117,8 @@ export class EventHandlers {
     this.#eventLog = eventLog;
     this.#saved = eventLog.journal && new SavedEvents(eventLog.journal, platform.clock, logger);
     this.dropped = new DroppedRuns(platform.clock, logger, metrics);
-    this.once = new OnceRuns(cluster, this.#saved?.earlierTaken ?? []);
+    const pending = () => [...this.#queues.values()].flatMap(({ all }) => all);
+    this.once = new OnceRuns(cluster, this.#saved?.earlierTaken ?? [], pending);
     if (this.#saved !== undefined) this.#saved.taken = () => this.once.taken;
   }
 
@@ -174,7 +175,8 @@ export class EventHandlers {
       if (handler !== undefined) {
         this.#queueOf(handler.script).isPaused = true;
         const admitted = this.#admitter.admit(event, [handler], true)[0]!;
-        this.#enqueue({ ...admitted, event, saved: this.#savedFor(handler, saved) });
+        const onceKey = handler.once ? onceKeyOf(event, handler, this.#handlers) : undefined;
+        this.#enqueue({ ...admitted, event, saved: this.#savedFor(handler, saved), onceKey });
         continue;
       }
       this.#saved.remove(saved);
@@ -231,7 +233,7 @@ export class EventHandlers {
       if (localEvent === undefined) continue;
       if (localEvent.type === "user") {
         const saved = this.#saved?.add(localEvent, this.#senderOf(localEvent), script, this.#nameOf(script));
-        this.#enqueue({ ...run, event: localEvent, saved, ...once && this.#claim(localEvent, tags) });
+        this.#enqueue({ ...run, event: localEvent, saved, ...once && this.#claim(localEvent, run.handler) });
       } else if (localEvent.type === "query") {
         localEvent.claim();
         this.#enqueue({ ...run, event: localEvent });
@@ -382,28 +384,23 @@ export class EventHandlers {
   }
 
   /** Takes on a `once` run. If this member may have missed the event, the run waits for the other members' answers. */
-  #claim(event: UserEvent, tags: ReadonlyMap<string, string>): Pick<ScriptRun, "gate"> {
-    const take = () => {
-      const key = this.once.take(event, tags);
-      this.#saved?.onTaken(key);
-    };
-    const taker = this.#eventLog.mayBeMissed(event) ? this.once.findTaker(event, tags) : undefined;
-    if (taker === undefined) {
-      take();
-      return {};
-    }
+  #claim(event: UserEvent, handler: EventHandler): Pick<ScriptRun, "onceKey" | "gate"> {
+    const onceKey = onceKeyOf(event, handler, this.#handlers);
+    const taker = this.#eventLog.mayBeMissed(event)
+      ? this.once.findTaker(event, handler.tags, onceKey)
+      : undefined;
+    if (taker === undefined) return { onceKey };
     const gate: { admission: Admission } = { admission: "wait" };
     void taker.then((name) => {
       if (this.#isStopped) return;
       gate.admission = name === undefined ? "start" : "skip";
-      if (name === undefined) take();
-      else {this.#runLines.log(
-          LogLevel.info,
-          `agent: Skipping a 'once' run for '${event.name}', because ${name} took it`,
-        );}
+      if (name !== undefined) {
+        const text = `Skipping a 'once' run for '${event.name}', because ${name} took it`;
+        this.#runLines.log(LogLevel.info, `agent: ${text}`);
+      }
       this.startAll();
     });
-    return { gate };
+    return { onceKey, gate };
   }
 
   #describe(): Record<string, string> {
@@ -507,7 +504,7 @@ export class EventHandlers {
     if (isSerial(run)) this.#isSerialRunning = true;
     const { failure, lastLine, answered, end } = await runHandler(this.#context, run);
     void answered.then(() => releaseQuery(event));
-    this.#onBegun(run);
+    this.#endStart(run);
     queue.running.delete(run);
     if (isSerial(run)) this.#isSerialRunning = false;
     this.#metrics.sample(`agent.invoke.${queue.name}`, stats.onEnd(start, failure, lastLine));
@@ -518,7 +515,16 @@ export class EventHandlers {
     if (queue.isIdle) this.#queues.delete(script);
   }
 
-  #onBegun({ saved }: ScriptRun): void {
+  #onBegun(run: ScriptRun): void {
+    if (run.onceKey !== undefined && !this.#isStopped) {
+      this.once.take(run.onceKey);
+      this.#saved?.onTaken(run.onceKey);
+    }
+    this.#endStart(run);
+  }
+
+  /** Records that a restart no longer has to report this run as interrupted. */
+  #endStart({ saved }: ScriptRun): void {
     if (saved !== undefined && !this.#isStopped) this.#saved?.onBegun(saved);
   }
 

@@ -62,6 +62,8 @@ export interface ScriptRun {
   /** Only user events are saved, and only with a snapshot. */
   readonly saved?: SavedEvent | undefined;
   readonly watcher?: RunWatcher | undefined;
+  /** Identifies a `once` run for a user event to other members. See once_runs.ts. */
+  readonly onceKey?: string | undefined;
   /** For a `once` run that another member may have taken: `wait` until that is known. */
   readonly gate?: { admission: Admission };
   /** Tags that the script sees in addition to the node's current tags. */
@@ -91,6 +93,11 @@ export class ScriptQueue {
   /** Oldest first. */
   get waiting(): readonly ScriptRun[] {
     return this.#waiting;
+  }
+
+  /** The runs that are in progress, starting or queued. */
+  get all(): ScriptRun[] {
+    return [...this.running, ...this.starting.map(({ run }) => run), ...this.#waiting];
   }
 
   /** Approximate memory use of the queued runs. */
