@@ -12,7 +12,7 @@ const PAGE = "busybox wget -qO- http://127.0.0.1:8080";
 for (const version of STORED_VERSIONS) {
   testHost(`the files of an application that ${version} set up still work`, async (host, shared) => {
     await restoreApp(host, shared, version);
-    await goOn(host);
+    await goOn(host, "-keep-files");
     equal(await host.run("serf app run shop printenv A B"), "it's\nnew\ntwo\n");
   });
 }
@@ -41,9 +41,9 @@ testHost(
 );
 
 /** Deploys v2 with the installed scripts, updates them, and returns to the existing build of v1. */
-async function goOn(host: BootedDebian): Promise<void> {
+async function goOn(host: BootedDebian, flags = ""): Promise<void> {
   equal(await host.run("serf app run shop cat index.html"), "v1");
-  await deploy(host, "v2", PROCFILE);
+  await deploy(host, "v2", PROCFILE, flags);
   await undisturbed(host, ADD);
   await rollBackTo(host, "v1");
   equal(await host.run(`readlink ${ROOT}/current`), `${ROOT}/versions/1\n`);

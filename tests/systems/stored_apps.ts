@@ -19,14 +19,15 @@ export const PROCFILE =
   `${WEB}worker: v=$(cat index.html); trap 'echo stopped $v >>"$DATA_DIR/log"; exit' TERM; sleep infinity & wait\n`;
 const ENV = `# a comment\nA="it's\\nnew"\nB=two\n`;
 const PATHS =
-  "etc/serf etc/systemd/system/shop-* etc/systemd/system/*.wants/shop-* var/lib/serf var/lib/serf-apps etc/serf-apps";
+  "etc/serf etc/systemd/system/shop[-.]* etc/systemd/system/*.wants/shop[-.]* var/lib/serf var/lib/serf-apps etc/serf-apps";
 
 /** Installs our package, and starts the agent and the application on the files of an old release. */
 export async function restoreApp(host: BootedDebian, shared: string, version: string): Promise<void> {
   await Deno.copyFile(`${FOLDER}/${version}.tar.gz`, `${shared}/stored.tar.gz`);
   await host.run(`set -e; ${INSTALL}; systemctl stop serf; rm -rf /var/lib/serf/*
     useradd --system --user-group --no-create-home --home-dir ${ROOT}/home --shell /usr/sbin/nologin app-shop
-    tar -xzf /shared/stored.tar.gz -C /; systemctl daemon-reload; systemctl start serf shop-web shop-worker`);
+    tar -xzf /shared/stored.tar.gz -C /; systemctl daemon-reload
+    cd /etc/systemd/system; systemctl start shop.*.socket serf shop-web shop-worker`);
   await host.untilSucceeds("serf services | xargs | grep -x 'shop-web 1 of 1 shop-worker 1 of 1'");
 }
 
