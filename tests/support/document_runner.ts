@@ -13,15 +13,15 @@ const RUNNING: readonly (readonly [command: RegExp, ready: string])[] = [
 /** Runs a block. @returns undefined after success, or the reason of the failure. */
 export async function faultOf(block: CodeBlock, sandbox: Pick<Sandbox, "run">): Promise<string | undefined> {
   const { language, first, output } = block;
-  const text = language === "sh" ? withExports(block.text, sandbox) : block.text;
   if (language === "json") {
-    return await faultOf({ ...block, language: "sh", text: configured(text) }, sandbox);
+    return await faultOf({ ...block, language: "sh", text: configured(block.text) }, sandbox);
   }
   if (language !== "sh") return `no test knows how to run ${language}`;
   if (first !== undefined) {
-    const child = sandbox.run(first);
+    const child = sandbox.run(withExports(first, sandbox));
     if (await child.ended(LIMIT_MS) !== 0) return `${first} failed:\n${child.stdout}`;
   }
+  const text = withExports(block.text, sandbox);
   const running = RUNNING.find(([command]) => command.test(text));
   if (running !== undefined) {
     const child = sandbox.run(withPidFile(text));
