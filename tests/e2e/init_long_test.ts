@@ -136,7 +136,8 @@ testInit("a second run changes nothing, and another key is refused", async (one,
   match(await one.run("serf init -dir=d -tag role=db"), /^Warning: 'tags' was not changed/);
   equal(await one.run(state), before);
 
-  const other = secretIn(await two.run("serf init -dir=d"));
+  // A restricted secret would add access.json to a host that already has its key.
+  const other = secretIn(await two.run("serf init -dir=d -access=open"));
   await one.refuses(
     join(other),
     /^This host already has a different key in \S+keyring\. .* 'Move a host to another cluster'/,
@@ -150,6 +151,8 @@ testInit("a second run changes nothing, and another key is refused", async (one,
 
   await two.run(`rm d/*; echo '{"encrypt_key": "${decodeSecret(other).key}"}' >d/own.json`);
   match(await two.run(join(other)), /^This host has this key in 'encrypt_key'/);
+  match(await two.run("serf init -dir=d"), /^This host has a key in 'encrypt_key'\. Nothing was changed\./);
+  equal(await two.run("ls d"), "own.json\n");
   await two.refuses(join(secret), /^This host already has a different key in 'encrypt_key'/);
   await two.run('echo \'{"log_level": "info"}\' >d/own.json');
   await two.startAgent(`serf agent -config-dir=d -encrypt=${decodeSecret(other).key}`);
@@ -228,7 +231,8 @@ testInit("printing the join secret requires the admin role", async (one, two) =>
     /^Wrote \S+\/d\/access\.json\. .*\n.*\nRestart the agent to apply this change/,
   );
   match(await two.run(remedy!), /Nothing was changed/);
-  const closed = await two.run(`rm d/*; echo '{"rpc_addr": "unix:rpc.sock"}' >d/rpc.json; serf init -dir=d`);
+  await two.run(`rm d/*; echo '{"rpc_addr": "unix:rpc.sock"}' >d/rpc.json`);
+  const closed = await two.run("serf init -dir=d -access=open");
   ok(!closed.includes("Warning"), closed);
 });
 

@@ -31,7 +31,7 @@ async function openAgent(host: BootedDebian): Promise<void> {
     await failure(host, "serf app add shop web"),
     /^The agent has no encryption key.*'serf init -access=group'/,
   );
-  await host.run("serf init && systemctl restart serf");
+  await host.run("serf init -access=open && systemctl restart serf");
   match(await failure(host, "serf app add shop web"), /^Any user on this host can read .* -access=group/);
   await host.run("serf init -access=group");
   match(await failure(host, "serf app add shop web"), /and 'systemctl restart serf'\n$/);

@@ -5,6 +5,7 @@ import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, prints, readDocument } from "../support/documents.ts";
+import { EXPORT_TOKEN } from "./host_access.ts";
 import { INSTALL, packOurs, testServices } from "./service.ts";
 import { hostsOf } from "./tutorial_hosts.ts";
 
@@ -48,7 +49,7 @@ async function warnsAndRefuses(host: BootedDebian): Promise<void> {
     "serf init -cluster=a -port=7946",
     /^Port 7946 is already in use by another program\. .* -port\n$/,
   );
-  const output = await host.run("serf init -cluster=a -port=8000");
+  const output = await host.run("serf init -cluster=a -port=8000 -access=open");
   match(
     output,
     /^Warning: The default cluster's agent is running as the same user and has no key.* systemctl disable --now serf$/m,
@@ -151,14 +152,14 @@ async function scriptsChoose({ web1 }: Site): Promise<void> {
   await work(
     web1,
     "cache",
-    `serf tags -set a=1; /shared/hashicorp-serf tags -set b=1
+    `serf tags -set a=1; (${EXPORT_TOKEN}; /shared/hashicorp-serf tags -set b=1)
     serf tags -cluster=default -set c=1; serf tags -rpc-addr=127.0.0.1:7373 -set d=1
     if SERF_CLUSTER=default serf tags -set wrong=1; then exit 1; fi`,
   );
   await work(
     web1,
     "default",
-    `test -z "$SERF_CLUSTER$SERF_RPC_ADDR$SERF_TOKEN_DIR"
+    `test -z "$SERF_CLUSTER$SERF_RPC_ADDR$SERF_RPC_AUTH"; test "$SERF_TOKEN_DIR" = /run/serf
     serf tags -set e=1; serf tags -cluster=cache -set f=1; SERF_CLUSTER=cache serf tags -set g=1`,
   );
   match(await web1.run("serf members -cluster=cache -name=web1"), / a=1,b=1,f=1,g=1,role=web\n$/);

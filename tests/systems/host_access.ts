@@ -1,6 +1,11 @@
-/** Checks who may do what on a booted host after `serf init -access=group`. */
+/** Checks who may do what on a booted host after `serf init`. */
 import { equal, match } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
+import { quoted } from "../support/bridged_hosts.ts";
+import { readDocument } from "../support/documents.ts";
+
+/** The line that the manual gives for handlers that use another client. */
+export const EXPORT_TOKEN = /add this line: `(.+?)`/.exec(await readDocument("docs/tokens.md"))![1]!;
 
 const NOBODY = "runuser -u nobody --";
 const MEMBER = "runuser -u alice --";
@@ -30,8 +35,10 @@ export async function checkAccess(host: BootedDebian): Promise<void> {
   match(await host.run("sudo serf init -print"), /^serf2:/);
 
   // A reload runs further commands of the unit, which must leave the group of the token as it is.
-  const handler = "query:mark=serf tags -set ours=yes && /shared/hashicorp-serf tags -set theirs=yes";
-  await host.run(`echo '{"event_handlers": ["${handler}"]}' >/etc/serf/mark.json; systemctl reload serf`);
+  const handler =
+    `query:mark=serf tags -set ours=yes && ${EXPORT_TOKEN} && /shared/hashicorp-serf tags -set theirs=yes`;
+  const config = quoted(JSON.stringify({ event_handlers: [handler] }));
+  await host.run(`echo ${config} >/etc/serf/mark.json; systemctl reload serf`);
   await host.run(`${MEMBER} serf query -first -timeout=5m -node=$(hostname) mark`);
   match(await host.run("serf members -name=$(hostname) -tag ours=yes -tag theirs=yes"), /alive/);
 }

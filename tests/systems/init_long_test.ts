@@ -3,7 +3,7 @@ import { equal, match } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { INSTALL, testServices } from "./service.ts";
 
-const FILES = "/etc/serf/cluster.json /var/lib/serf/keyring.json";
+const FILES = "/etc/serf/access.json /etc/serf/cluster.json /var/lib/serf/keyring.json";
 /** Prints a text that changes with each write. */
 const STATE = `stat -c '%n %i %y %z' ${FILES}; cat ${FILES}`;
 const AS_NOBODY = "setpriv --reuid=nobody --regid=nogroup --clear-groups";
@@ -22,7 +22,7 @@ testServices("serf init turns two hosts with the package into an encrypted clust
   await fails(
     one,
     `${AS_NOBODY} serf init`,
-    /keyring\.json: permission denied\. Use sudo, or choose another directory with -dir\n$/,
+    /access\.json: permission denied\. Use sudo, or choose another directory with -dir\n$/,
   );
 
   const secret = await initFirst(one);
@@ -61,12 +61,12 @@ async function refuseOpenCluster(one: BootedDebian, two: BootedDebian): Promise<
 
 /** @returns the secret. */
 async function initFirst(host: BootedDebian): Promise<string> {
-  const [warning, wrote, start, further, secret, ...rest] = (await host.run("umask 077; serf init")).split(
+  const [access, wrote, start, further, secret, ...rest] = (await host.run("umask 077; serf init")).split(
     "\n",
   );
-  match(
-    warning!,
-    /^Warning: Any user on this host can deploy, and can get the encryption key .* run: sudo serf init -access=group$/,
+  equal(
+    access,
+    "Wrote /etc/serf/access.json. Only root and the group serf can deploy: usermod -aG serf USER",
   );
   equal(wrote, "Wrote /etc/serf/cluster.json and /var/lib/serf/keyring.json. This host is 10.0.0.1.");
   equal(start, "Start the agent: systemctl restart serf");
@@ -99,8 +99,8 @@ async function initAfterPurge(host: BootedDebian, secret: string): Promise<void>
 
 async function checkFiles(host: BootedDebian): Promise<void> {
   const modes = await host.run(`stat -c '%U %a' /etc/serf /var/lib/serf ${FILES}`);
-  equal(modes, "root 755\n_serf 755\nroot 644\n_serf 600\n");
-  equal(await host.run("serf validate /etc/serf"), "1 file read\nThe configuration is valid.\n");
+  equal(modes, "root 755\n_serf 755\nroot 644\nroot 644\n_serf 600\n");
+  equal(await host.run("serf validate /etc/serf"), "2 files read\nThe configuration is valid.\n");
 }
 
 /** Repeats a command, which must succeed and change nothing. */

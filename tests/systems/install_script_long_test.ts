@@ -138,7 +138,7 @@ function interrupted(flags = ""): string {
 }
 
 async function finishesSetUp(host: BootedDebian): Promise<void> {
-  await host.run(`set -e; serf init -cluster=open; systemctl start serf@open
+  await host.run(`set -e; serf init -cluster=open -access=open; systemctl start serf@open
     ${interrupted("-cluster=open -access=group")}; ${PIPED} -cluster=open -access=group`);
   match((await host.try("runuser -u nobody -- serf event -cluster=open x")).stdout, /Permission denied/);
   await host.run("systemctl disable --now serf@open");
@@ -157,7 +157,7 @@ async function finishesInPlace(host: BootedDebian): Promise<void> {
   await host.run(
     `set -e; install /shared/released /usr/local/bin/serf; systemctl restart serf; ${interrupted()}`,
   );
-  match(await host.run("serf status"), /1\.4\.0/);
+  ok((await host.run("serf status")).includes(OLDEST_SUPPORTED));
   await checkUpgrade(host);
 }
 
@@ -196,7 +196,7 @@ async function upgradesInPlace(host: BootedDebian, shared: string): Promise<void
     `${shared}/serf.service`,
   );
   await host.run(`set -e; cp /shared/released /usr/local/bin/serf; cp /shared/serf.service /etc/systemd/system
-    sed -i s/^User=_serf/User=root/ /etc/systemd/system/serf.service
+    sed -i 's/^User=_serf/User=root/; s|/usr/bin/serf|/usr/local/bin/serf|' /etc/systemd/system/serf.service
     systemctl daemon-reload; systemctl start serf`);
   await checkUpgrade(host);
   equal(await host.run("ps -o user= -p $(systemctl show -P MainPID serf)"), "root\n");

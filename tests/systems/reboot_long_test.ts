@@ -49,6 +49,6 @@ testServices(
     equal(commands.length, 1);
     await host.run(`${commands[0][1]} && systemctl restart serf`);
     equal(await host.run("find /var/lib/serf ! -user _serf"), "");
-    equal(await host.run("serf validate /etc/serf"), "1 file read\nThe configuration is valid.\n");
+    equal(await host.run("serf validate /etc/serf"), "2 files read\nThe configuration is valid.\n");
   },
 );

@@ -30,7 +30,7 @@ testServices("the recipes for automated setup add hosts to the cluster", 2, asyn
   await host.run(`set -e; hostname web; rm -r /var/lib/apt/lists/*; ${INSTALL}
     mkdir -p /etc/cloud/cloud.cfg.d; echo ${quoted(CLOUD_CONFIG)} >/etc/cloud/cloud.cfg.d/99-test.cfg
     DEBIAN_FRONTEND=noninteractive apt-get install -y /shared/others/*.deb`);
-  const site = { first, host, secret: /^serf1:.*/m.exec(output)![0] };
+  const site = { first, host, secret: /^serf2:.*/m.exec(output)![0] };
   await test.step("Ansible repeats a restart that has failed", () => ansible(site));
   await test.step("cloud-init fails with a damaged join secret, and joins with a valid one", () =>
     cloudInit(site));
