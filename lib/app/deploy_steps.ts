@@ -12,15 +12,13 @@ import { MOUNT_TABLE_PATH, mountPointsIn } from "../base/mount_table.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError, type Process } from "./app.ts";
 import { ENV_FILE } from "../base/app_file_names.ts";
-import { notesOnEnvFile, parseEnvFile } from "./env_file.ts";
 import { REACH_FUNCTION } from "./listeners.ts";
-import { parseProcfile } from "./procfile.ts";
-import { checkTextSize } from "./saved_text.ts";
 import { DEPLOYMENT, type Deployment } from "./sent_files.ts";
 import { outputOf, quote } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
 import { linesOnDroppedVariables, notesOnChangedVariables, notesOnSwitch } from "./switch_notes.ts";
-import { ENV_SCRIPT, envScript, SENT_ENV } from "./variables.ts";
+import { SENT_ENV } from "./variables.ts";
+import { readProcfile, readVariables, writeScripts } from "./version_scripts.ts";
 import type { Version, Versions } from "./versions.ts";
 
 export interface StepContext {
@@ -115,15 +113,20 @@ async function receiveArchive(path: string, bytes: number, context: StepContext)
 }
 
 /** Builds the version in its final directory, because build artifacts such as a virtualenv cannot be moved. */
-async function build(path: string, { digest, hasEnv, env }: Deployment, work: Work): Promise<Version> {
+async function build(
+  path: string,
+  { digest, hasEnv, env, trigger }: Deployment,
+  work: Work,
+): Promise<Version> {
   try {
     const envFile = decodeBase64(env);
-    const variables = parseEnvFile(envFile);
+    const strictness = { isRollout: trigger === "rollout", running: work.versions.running };
+    const { variables, notes: envNotes } = readVariables(envFile, work.versions.dataDirectory, strictness);
     await unpack(path, work);
-    await writeScripts(path, readProcfile(`${path}/app/Procfile`), variables);
+    await writeScripts(path, readProcfile(path, strictness), variables);
     await Deno.writeFile(`${path}/${SENT_ENV}`, envFile, { mode: 0o600 });
     checkPorts(path, work);
-    const notes = [...notesOnEnvFile(envFile), ...notesOnArchive(path, hasEnv)];
+    const notes = [...envNotes, ...notesOnArchive(path, hasEnv)];
     await runLine(path, "build", work);
     // Flush the files before saving the record, so that a power failure cannot leave a record without its files.
     await run("sync", `sync --file-system ${quote(path)}`, work);
@@ -152,40 +155,6 @@ async function unpack(path: string, work: Work): Promise<void> {
 
 function diskFullText(path: string): string {
   return `Not enough disk space in ${dirname(path)} for this version. Free up some space`;
-}
-
-function readProcfile(path: string): Map<string, string> {
-  const facts = attempt(() => Deno.statSync(path));
-  if (facts?.isFile !== true) {
-    throw new AppError(
-      "The archive has no Procfile at its top level. Create the archive with: tar -czf app.tar.gz -C DIRECTORY .",
-    );
-  }
-  checkTextSize("Procfile", facts.size);
-  return parseProcfile(Deno.readFileSync(path));
-}
-
-async function writeScripts(
-  path: string,
-  commands: ReadonlyMap<string, string>,
-  variables: ReadonlyMap<string, string>,
-): Promise<void> {
-  const shell = shellCommand();
-  await Deno.mkdir(`${path}/run`, { mode: 0o700 });
-  await Deno.writeTextFile(`${path}/${ENV_SCRIPT}`, envScript(path, variables));
-  for (const [name, command] of commands) {
-    const script = `. ${quote(`${path}/${ENV_SCRIPT}`)}\nexec ${shell} -c ${quote(command)}\n`;
-    await Deno.writeTextFile(`${path}/run/${name}`, script);
-  }
-}
-
-/**
- * Prefers bash, because Procfiles are written for it, as on Heroku. Some Procfiles rely on dash's `echo`, which
- * interprets backslash escapes, so `xpg_echo` is enabled where /bin/sh is dash.
- */
-function shellCommand(): string {
-  if (!exists("/bin/bash")) return "/bin/sh";
-  return `/bin/bash --norc${Deno.realPathSync("/bin/sh").endsWith("/dash") ? " -O xpg_echo" : ""}`;
 }
 
 function notesOnArchive(path: string, hasEnv: boolean): string[] {

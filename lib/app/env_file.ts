@@ -4,7 +4,7 @@
  */
 import { parse } from "npm:dotenv@18.0.10";
 import { ENV_FILE } from "../base/app_file_names.ts";
-import { decodeSavedText, lineAt, lineError } from "./saved_text.ts";
+import { decodeSavedText, lineError, TEXT_BYTES_MAX } from "./saved_text.ts";
 
 const SPACE_OR_COMMENT = /\s+|#[^\n]*/y;
 const NAME = /(?:export[ \t]+)?([A-Za-z_]\w*)[ \t]*=[ \t]*/y;
@@ -14,14 +14,25 @@ const NAME = /(?:export[ \t]+)?([A-Za-z_]\w*)[ \t]*=[ \t]*/y;
  */
 const QUOTED_VALUE = /('[^']*'|"[^"]*"|`[^`]*`)[ \t]*(?:#[^\n]*)?(?=\n|$)/y;
 const PLAIN_VALUE = /[^#\n]*/y;
-const REFERENCE = /\$\{?([A-Za-z_]\w*)/g;
-/** The maximum number of line numbers listed in a note. */
-const NOTED_LINES_MAX = 5;
+const REST_OF_LINE = /[^\n]*/y;
+/** Loaders disagree on whether a backslash or a second `$` escapes a reference, so neither form is expanded. */
+export const REFERENCE = /(?<![\\$])\$\{([A-Za-z_]\w*)\}/g;
+/** This comment makes any value literal. It is needed for text that single quotes cannot hold. */
+export const LITERAL_COMMENT = " # serf: literal";
+export const LITERAL_MARK = /^[ \t]*#[ \t]*serf: literal\b/;
+/** References can double a value's length on every line. */
+const EXPANDED_LENGTH_MAX = 8 * TEXT_BYTES_MAX;
 
-interface Entry {
+export interface Entry {
   readonly name: string;
+  /** The value without its quotes. References are not expanded. */
   readonly value: string;
-  readonly hasSingleQuotes: boolean;
+  /** The value as the file has it, including any quotes. */
+  readonly written: string;
+  /** True if the author has ruled out any other meaning, with single quotes or {@linkcode LITERAL_COMMENT}. */
+  readonly isLiteral: boolean;
+  /** The variables that are expanded in the value. */
+  readonly references: readonly string[];
   /** The offsets in the file's text at which the value starts and ends, including any quotes. */
   readonly index: number;
   readonly end: number;
@@ -31,36 +42,29 @@ export function isVariableName(text: string): boolean {
   return /^[A-Za-z_]\w*$/.test(text);
 }
 
-/** @throws {AppError} */
-export function parseEnvFile(bytes: Uint8Array): Map<string, string> {
-  const entries = entriesOf(decodeSavedText(ENV_FILE, bytes));
-  return new Map(entries.map(({ name, value }) => [name, value]));
-}
-
-/** Notes about entries that may not work as their author expects. No note quotes a value. @throws {AppError} */
-export function notesOnEnvFile(bytes: Uint8Array): string[] {
+/** @param dataDirectory the value of `${DATA_DIR}`, unless the file sets it. @throws {AppError} */
+export function parseEnvFile(bytes: Uint8Array, dataDirectory: string): Map<string, string> {
   const text = decodeSavedText(ENV_FILE, bytes);
-  const entries = entriesOf(text);
-  const known = new Set(["PATH", "DATA_DIR", ...entries.map(({ name }) => name)]);
-  const hasReference = ({ value, hasSingleQuotes }: Entry) =>
-    !hasSingleQuotes && value.matchAll(REFERENCE).some(([, name]) => known.has(name!));
-  const noteOn = (found: readonly Entry[], what: string) => {
-    const lines = found.slice(0, NOTED_LINES_MAX).map(({ index }) => lineAt(text, index)).join(", ");
-    const more = found.length > NOTED_LINES_MAX ? " and more" : "";
-    return found.length === 0
-      ? []
-      : [`${ENV_FILE}, line${found.length > 1 ? "s" : ""} ${lines}${more}: ${what}`];
-  };
-  return [
-    ...entries.some(({ name }) => name === "PORT") ? ["PORT in .env is ignored"] : [],
-    ...noteOn(entries.filter(hasReference), "$NAME is not expanded, so write out its value"),
-    ...noteOn(entries.filter(({ name }) => name === "DATA_DIR"), "overrides this host's DATA_DIR"),
-  ];
+  const variables = new Map<string, string>();
+  let addedLength = 0;
+  for (const { name, value, references, index } of entriesOf(text)) {
+    const known = new Set(references);
+    const expand = (reference: string, other: string) => {
+      if (!known.has(other)) return reference;
+      const replacement = variables.get(other) ?? dataDirectory;
+      addedLength += replacement.length;
+      if (addedLength <= EXPANDED_LENGTH_MAX) return replacement;
+      throw lineError(ENV_FILE, text, index, "the expanded values are too long. Use fewer references");
+    };
+    variables.set(name, value.replace(REFERENCE, expand));
+  }
+  return variables;
 }
 
 /** @throws {AppError} */
 export function entriesOf(text: string): Entry[] {
   const entries: Entry[] = [];
+  const expandable = new Set(["DATA_DIR"]);
   let index = 0;
   while (index < text.length) {
     const skipped = matchAt(SPACE_OR_COMMENT, text, index);
@@ -74,20 +78,28 @@ export function entriesOf(text: string): Entry[] {
         ENV_FILE,
         text,
         index,
-        "expected NAME=VALUE. Names may contain letters, digits and '_'",
+        "expected NAME=VALUE. Names may contain letters, digits and '_'. Quote a value that spans several lines",
       );
     }
     index += start[0].length;
-    const written = valueAt(text, index);
-    const value = parse(`NAME=${written}`)["NAME"]!;
-    const end = index + (matchAt(QUOTED_VALUE, text, index)?.[1] ?? written.trimEnd()).length;
-    entries.push({ name: start[1]!, value, hasSingleQuotes: written.startsWith("'"), index, end });
-    index += written.length;
+    const name = start[1]!;
+    const rest = valueAt(text, index);
+    const value = parse(`NAME=${rest}`)["NAME"]!;
+    const written = matchAt(QUOTED_VALUE, text, index)?.[1] ?? rest.trimEnd();
+    const isLiteral = written.startsWith("'") ||
+      LITERAL_MARK.test(matchAt(REST_OF_LINE, text, index + written.length)![0]);
+    const references = isLiteral || written.startsWith("`")
+      ? []
+      : Array.from(value.matchAll(REFERENCE), ([, other]) => other!).filter((other) => expandable.has(other));
+    entries.push({ name, value, written, isLiteral, references, index, end: index + written.length });
+    // The process gets another PORT than the one in the file.
+    if (name !== "PORT") expandable.add(name);
+    index += rest.length;
   }
   return entries;
 }
 
-/** Returns the raw text of the value, including any quotes. */
+/** Returns the raw text of the value, including any quotes and the comment after them. */
 function valueAt(text: string, index: number): string {
   if (/['"`]/.test(text.charAt(index))) {
     const quoted = matchAt(QUOTED_VALUE, text, index);

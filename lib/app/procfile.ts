@@ -7,8 +7,15 @@ const ENTRY = /^([\w-]{1,64})[ \t]*:[ \t]*(\S[^]*)$/;
 /** Captures the character at which a line stops matching {@linkcode ENTRY}. */
 const MISFIT = /^[\w-]*[ \t]*:?[ \t]*([^]?)/u;
 
-/** @returns the shell commands, keyed by name. @throws {AppError} */
-export function parseProcfile(bytes: Uint8Array): Map<string, string> {
+/**
+ * @param isExempt true for a line that is accepted even if it ends with a backslash.
+ * @returns the shell commands, keyed by name.
+ * @throws {AppError}
+ */
+export function parseProcfile(
+  bytes: Uint8Array,
+  isExempt = (_name: string, _command: string) => false,
+): Map<string, string> {
   const text = decodeSavedText(FILE, bytes);
   const commands = new Map<string, string>();
   for (const { 0: whole, index } of text.matchAll(/[^\n]+/g)) {
@@ -18,6 +25,15 @@ export function parseProcfile(bytes: Uint8Array): Map<string, string> {
     if (name === undefined) throw lineError(FILE, text, index, `expected NAME: COMMAND${detailOf(line)}`);
     if (commands.has(name)) {
       throw lineError(FILE, text, index, `${name} is defined twice. Remove one of the lines`);
+    }
+    // Two backslashes stand for a literal one.
+    if (command!.replaceAll("\\\\", "").endsWith("\\") && !isExempt(name, command!)) {
+      throw lineError(
+        FILE,
+        text,
+        index,
+        "a backslash cannot continue a command. Put it on one line, or in a script",
+      );
     }
     commands.set(name, command!);
   }

@@ -4,6 +4,7 @@
  */
 import { attempt } from "../base/attempt.ts";
 import { ONE_OFF_COMMANDS, type Process } from "./app.ts";
+import { isSecretFragment } from "./env_doubts.ts";
 import { ENV_SCRIPT, variablesIn } from "./variables.ts";
 import type { Version, Versions } from "./versions.ts";
 
@@ -70,5 +71,5 @@ function linesOf({ path }: Version): string[] {
 
 function variablesOf(version: Version | undefined): Map<string, string> {
   const script = version && attempt(() => Deno.readTextFileSync(`${version.path}/${ENV_SCRIPT}`));
-  return variablesIn(script ?? "");
+  return new Map([...variablesIn(script ?? "")].filter(([name, value]) => !isSecretFragment(name, value)));
 }

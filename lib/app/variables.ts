@@ -2,7 +2,8 @@
 import { attempt } from "../base/attempt.ts";
 import { AppError } from "./app.ts";
 import { ENV_FILE } from "../base/app_file_names.ts";
-import { entriesOf, parseEnvFile } from "./env_file.ts";
+import { doubtsAbout, newDoubts } from "./env_doubts.ts";
+import { entriesOf, LITERAL_COMMENT, LITERAL_MARK } from "./env_file.ts";
 import { checkTextSize, decodeSavedText } from "./saved_text.ts";
 import { quote } from "./shell.ts";
 
@@ -49,13 +50,21 @@ export function editEnvFile(
   file: Uint8Array,
   changes: VariableChanges,
 ): { bytes: Uint8Array; changed: string[] } {
-  const present = parseEnvFile(file);
-  const changed = [...changes.keys()].filter((name) => present.get(name) !== changes.get(name));
-  const valueOf = (name: string, comment = "") =>
-    written(name, changes.get(name)!, "Encode it, for example with base64", comment);
   let text = decodeSavedText(ENV_FILE, file).replace(/[^\n]$/, "$&\n");
+  const entries = entriesOf(text);
+  const present = new Map(entries.map((entry) => [entry.name, entry]));
+  const changed = [...changes.keys()].filter((name) =>
+    present.get(name)?.references.length || present.get(name)?.value !== changes.get(name)
+  );
+  const valueOf = (name: string, comment = "") =>
+    written(
+      name,
+      changes.get(name)!,
+      "Encode it, for example with base64",
+      comment.replace(LITERAL_MARK, ""),
+    );
   // Edit from the end, so that the earlier offsets stay valid.
-  for (const { name, index, end } of entriesOf(text).filter(({ name }) => changed.includes(name)).reverse()) {
+  for (const { name, index, end } of entries.filter(({ name }) => changed.includes(name)).reverse()) {
     const [lineStart, lineEnd] = [text.lastIndexOf("\n", index - 1) + 1, text.indexOf("\n", end)];
     const line = changes.get(name) === undefined
       ? ""
@@ -63,7 +72,15 @@ export function editEnvFile(
     text = text.slice(0, lineStart) + line + text.slice(lineEnd + 1);
   }
   const added = changed.filter((name) => !present.has(name)).map((name) => `${name}=${valueOf(name)}\n`);
-  const bytes = new TextEncoder().encode(text + added.join(""));
+  text += added.join("");
+  // New values are literal, so only the removal of a variable can raise a doubt.
+  const [doubt] = newDoubts(doubtsAbout(text), entries);
+  if (doubt !== undefined) {
+    throw new AppError(
+      `The value of ${doubt.entry.name} refers to a variable that would be removed. Set or unset ${doubt.entry.name} too`,
+    );
+  }
+  const bytes = new TextEncoder().encode(text);
   checkTextSize(ENV_FILE, bytes.length);
   return { bytes, changed };
 }
@@ -73,12 +90,16 @@ export function isWritable(value: string): boolean {
   return attempt(() => written("NAME", value, "")) !== undefined;
 }
 
-/** Returns the first way to write a value, followed by its comment, that parses to the same value. */
+/** Returns the first way to write a value, followed by its comment, that every host reads as exactly that value. */
 function written(name: string, value: string, advice: string, comment = ""): string {
   const escaped = value.replaceAll("\n", "\\n").replaceAll("\r", "\\r");
-  const form = [`'${value}'`, `"${escaped}"`, `\`${value}\``, value].map((each) => each + comment).find((
-    each,
-  ) => attempt(() => parseEnvFile(new TextEncoder().encode(`${name}=${each}\n`)).get(name)) === value);
+  // Outside single quotes, these characters could be expanded or refused.
+  const mark = (form: string) => /[$`\\]/.test(form) || !form.startsWith('"') ? LITERAL_COMMENT : "";
+  const others = [`"${escaped}"`, `\`${value}\``, value].map((form) => form + mark(form));
+  const valueIn = (line: string) =>
+    entriesOf(decodeSavedText(ENV_FILE, new TextEncoder().encode(`${name}=${line}\n`)))[0]!.value;
+  const form = [`'${value}'`, ...others].map((each) => each + comment)
+    .find((each) => attempt(() => valueIn(each)) === value);
   if (form !== undefined) return form;
   throw new AppError(`The value of ${name} cannot be written as a line of .env. ${advice}`);
 }

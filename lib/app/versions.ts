@@ -33,13 +33,20 @@ export interface Version extends Of<typeof RECORD> {
 }
 
 export class Versions {
+  readonly #givenRoot: string;
   readonly #root: string;
   readonly #files: Files;
 
   constructor(root: string, files: Files) {
+    this.#givenRoot = root;
     this.#root = Deno.realPathSync(root);
     this.#files = files;
     Deno.mkdirSync(`${root}/versions`, { recursive: true, mode: 0o750 });
+  }
+
+  /** The value of `DATA_DIR`. */
+  get dataDirectory(): string {
+    return `${this.#givenRoot}/data`;
   }
 
   get running(): Version | undefined {

@@ -1,4 +1,5 @@
 /** Reads the changes in `serf app env NAME KEY=VALUE... -unset=KEY`. No message quotes an argument that may be a secret. */
+import { isSetByShell } from "../../app/env_doubts.ts";
 import { isVariableName } from "../../app/env_file.ts";
 import { checkTextSize, TEXT_BYTES_MAX } from "../../app/saved_text.ts";
 import { isWritable, type VariableChanges } from "../../app/variables.ts";
@@ -44,6 +45,11 @@ function parseAssignment(
 ): readonly [string, string | undefined] {
   const [, name = "", value = ""] = /^([^=]*)=(.*)$/s.exec(arg) ?? [];
   if (name === "PORT") throw new CommandFailure("PORT cannot be set in .env. Change it with 'serf app add'");
+  if (isSetByShell(name)) {
+    throw new CommandFailure(
+      `${name} cannot be set in .env, because the shell overwrites it. Choose another name`,
+    );
+  }
   if (isVariableName(name)) return [name, withWritableLineEnds(value)];
   const hint = hintOnArgument(app, arg, index, hasUnset);
   throw new CommandFailure(`Invalid argument ${index + 1} after the application name: ${hint}`);

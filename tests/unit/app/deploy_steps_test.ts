@@ -1,117 +1,9 @@
 /** The steps of a deployment, with a real socket, disk and shell, but without systemd. */
 import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
-import { parseApp } from "../../../lib/app/app.ts";
 import { prepare, switchVersion } from "../../../lib/app/deploy_steps.ts";
-import { chunksOf, readSentFiles } from "../../../lib/app/sent_files.ts";
-import { outputOf } from "../../../lib/app/shell.ts";
-import { Caller, callStep, SUCCESS } from "../../../lib/app/step_protocol.ts";
-import { Versions } from "../../../lib/app/versions.ts";
-import { createPlatform } from "../../../lib/platform/deno_platform.ts";
+import { readSentFiles } from "../../../lib/app/sent_files.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
-
-const platform = createPlatform();
-const RECORDED = `build: echo "build $(cat name)" >>../../../log
-release: echo "release $(cat name)" >>../../../log
-web: cat name
-worker: true
-`;
-
-class Host {
-  connection;
-  /** Resolves when the step has ended. */
-  ended;
-  /** The PATH of all commands. */
-  path;
-
-  constructor(readonly root: string) {}
-
-  sh(command: string) {
-    return outputOf(`cd ${this.root} && ${command}`, platform);
-  }
-
-  /** Makes the files of a rollout. @param edit a command that changes the content of the archive. */
-  async pack(name: string, { procfile = RECORDED, env = undefined, edit = "true" } = {}) {
-    const directory = await Deno.makeTempDir({ dir: this.root });
-    await Deno.mkdir(`${directory}/source`);
-    await Deno.mkdir(`${directory}/files`);
-    await Deno.writeTextFile(`${directory}/source/Procfile`, procfile);
-    await Deno.writeTextFile(`${directory}/source/name`, name);
-    if (env !== undefined) await Deno.writeTextFile(`${directory}/files/.env`, env);
-    await this.sh(`cd ${directory}/source && ${edit} && tar -czf ../files/app.tar.gz .`);
-    return { label: name, directory: `${directory}/files` };
-  }
-
-  async call(step, { label, directory }, trigger = "rollout") {
-    const { archivePath, ...files } = await readSentFiles(directory);
-    const listener = await platform.listenUnix(`${this.root}/socket`, 0o600);
-    this.ended = listener.accept().then((connection) => this.#serve(step, connection));
-    this.connection = await platform.dialUnix(`${this.root}/socket`);
-    let output = "";
-    const request = { ...files, label, trigger };
-    const isOk = await callStep(this.connection, request, chunksOf(archivePath), (text) => output += text);
-    await this.ended;
-    listener.close();
-    return { isOk, output };
-  }
-
-  /** Does what the step's unit does. */
-  async #serve(step, connection) {
-    const caller = new Caller(connection);
-    const { processes } = parseApp("shop", ["web=8080", "worker"]);
-    await step({ caller, processes, versions: new Versions(this.root, platform.files), platform })
-      .then(() => connection.write(Uint8Array.of(SUCCESS)), (error) => caller.say(error.message));
-    await connection.drained();
-    connection.close();
-  }
-
-  async deploy(version, trigger = "rollout") {
-    const prepared = await this.call(prepare, version, trigger);
-    ok(prepared.isOk, prepared.output);
-    const { isOk, output } = await this.call(switchVersion, version, trigger);
-    ok(isOk, output);
-    return output;
-  }
-
-  async refusal(version, trigger = "rollout") {
-    const { isOk, output } = await this.call(prepare, version, trigger);
-    equal(isOk, false, output);
-    return output;
-  }
-
-  async takeLog() {
-    return (await this.sh("touch log; cat log; rm log")).split("\n").filter(Boolean);
-  }
-
-  async unpacked() {
-    return (await this.sh("for file in versions/*/app/name; do cat $file; echo; done")).split("\n").sort();
-  }
-
-  runWeb() {
-    return this.sh("PORT=8080 sh current/run/web");
-  }
-}
-
-function testHost(name: string, run: (host: Host) => Promise<void>): void {
-  Deno.test({
-    name,
-    ignore: Deno.build.os !== "linux",
-    async fn() {
-      const root = await Deno.makeTempDir();
-      // The real `sync` would wait for all that other tests have written.
-      await Deno.writeTextFile(`${root}/sync`, "#!/bin/sh\n", { mode: 0o755 });
-      const host = new Host(root);
-      host.path = `${root}:${Deno.env.get("PATH")}`;
-      const { runScript } = platform;
-      platform.runScript = (script, options) => runScript(script, { ...options, env: { PATH: host.path } });
-      try {
-        await run(host);
-      } finally {
-        platform.runScript = runScript;
-        await outputOf(`chmod -R u+w ${root}; rm -r ${root}`, platform);
-      }
-    },
-  });
-}
+import { RECORDED, testHost } from "./step_host.ts";
 
 testHost(
   "`prepare` builds a version in its final directory and runs `release`, but the version runs only after the switch",
@@ -213,7 +105,7 @@ testHost("a build is stopped and discarded when the connection closes", async (h
 });
 
 testHost("the variables of .env reach each command as they are, except PORT", async (host) => {
-  const env = `PORT=1\nUID=5\nOPTIND=x\nA="it's $(touch ../../../run) \`id\` \\\\\n$HOME"\n`;
+  const env = `PORT=1\nA="it's $(touch ../../../run) \`id\` \\\\\n$HOME" # serf: literal\n`;
   const procfile = `build: printf %s "$A" >built\nweb: printf '%s|%s' "$PORT" "$A" | tail -n 2\nworker: x`;
   equal(
     await host.deploy(await host.pack("v1", { env, procfile })),
@@ -347,17 +239,18 @@ testHost("Procfile commands run in bash, but echo behaves as it does in /bin/sh"
   equal(await host.runWeb(), await host.sh("echo a 'b\\tc'"));
 });
 
-testHost("a note lists the lines of .env that seem to expect variable expansion", async (host) => {
+testHost("a note lists the lines of .env that may not work as intended", async (host) => {
   const notesOn = async (env, edit) =>
     (await host.deploy(await host.pack("v1", { env, procfile: "web: x\nworker: x", edit }))).slice(
       "installed v1".length,
     ).replace(/^\. Dropped from \.env: [\w, ]+/, "").replace(/^Changed in \.env: [\w, ]+\n/m, "");
   equal(await notesOn("A='$B'\nB=pa$$word\nC=\"$HOME\" # $A\n#D=$A"), "\n");
+  equal(await notesOn("A=1\nB=bin:$PATH"), ". .env, line 2: $PATH is not expanded, so write out its value\n");
   equal(
-    await notesOn('SITE="a\nb"\nSENDER="${SITE}"\nPATH=bin:$PATH\nDB=$DATA_DIR/db'),
-    ". .env, lines 3, 4, 5: $NAME is not expanded, so write out its value\n",
+    await notesOn("A=1\nB=2\nA=3"),
+    ". .env, lines 1, 3: a variable is set more than once, and its last value is used\n",
   );
-  match(await notesOn("A=$A\n".repeat(99)), /lines 1, 2, 3, 4, 5 and more: /);
+  match(await notesOn("A=1\n".repeat(99)), /lines 1, 2, 3, 4, 5 and more: /);
   equal(await notesOn("\nDATA_DIR=/srv"), ". .env, line 2: overrides this host's DATA_DIR\n");
   equal(
     await notesOn("A=1", "touch .env"),

@@ -19,7 +19,7 @@ const EDITS = [
   ["replaces every definition", "A=1\nAA=2\nA=\n", { A: "x" }, "A='x'\nAA=2\nA='x'\n"],
   ["removes every definition", "A='1\n2' # why\nB=2\nA=3", { A: undefined }, "B=2\n"],
   ["appends after a last line without a line ending", "# end", { A: "" }, "# end\nA=''\n"],
-  ["starts an empty file", "", { A: "it's $&" }, 'A="it\'s $&"\n'],
+  ["starts an empty file", "", { A: "it's $&" }, 'A="it\'s $&" # serf: literal\n'],
   ["converts a file from Windows", "\ufeffA=1\r\nB=2\r\n", { A: "x" }, "A='x'\nB=2\n"],
 ];
 
