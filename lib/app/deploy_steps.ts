@@ -9,6 +9,7 @@ import { NO_BYTES } from "../base/bytes.ts";
 import { mentionsFullDisk } from "../base/error_kinds.ts";
 import { errorText } from "../base/error_text.ts";
 import { MOUNT_TABLE_PATH, mountPointsIn } from "../base/mount_table.ts";
+import { looksLikeFlag, shellWord } from "../base/shell_command.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError, type Process } from "./app.ts";
 import { ENV_FILE } from "../base/app_file_names.ts";
@@ -22,6 +23,7 @@ import { readProcfile, readVariables, writeScripts } from "./version_scripts.ts"
 import type { Version, Versions } from "./versions.ts";
 
 export interface StepContext {
+  readonly app: string;
   readonly caller: Caller;
   /** The processes that this host runs. */
   readonly processes: readonly Process[];
@@ -40,7 +42,7 @@ const TAIL_LENGTH_MAX = 1_000;
 const TAR_SUMMARY =
   /Exiting with failure status|Error is not recoverable|Child (?:returned|died)|Skipping to next/;
 
-/** Unpacks, builds and releases a version, skipping the steps that already succeeded. @throws {AppError} */
+/** Unpacks and builds a version unless it is on the disk, and runs its `release` command. @throws {AppError} */
 export async function prepare(context: StepContext): Promise<void> {
   const { caller, versions } = context;
   const deployment = await caller.request(DEPLOYMENT);
@@ -53,8 +55,19 @@ export async function prepare(context: StepContext): Promise<void> {
   const version = known ?? await build(path, deployment, work);
   checkPorts(path, work);
   for (const line of linesOnDroppedVariables(version, versions)) caller.say(line);
-  if (deployment.trigger !== "rollout" || version.isReleased) return;
-  await runLine(path, "release", work);
+  if (deployment.trigger === "rollout") await release(version, deployment.label, work);
+}
+
+/** An earlier success counts only for the running version, because the database may have been restored since then. */
+async function release(version: Version, label: string, work: Work): Promise<void> {
+  const { app, versions } = work;
+  if (version.isReleased && version.path === versions.running?.path) return;
+  await runLine(version.path, "release", work).catch((error) => {
+    if (!(error instanceof AppError) || !versions.hasBeenReplaced(version)) throw error;
+    const command = `serf rollback ${app} ${!looksLikeFlag(label) && shellWord(label) || "VERSION"}`;
+    // The advice comes first, because a host's result is truncated.
+    throw new AppError(`To go back without running release, use \`${command}\`. ${error.message}`);
+  });
   await versions.save({ ...version, isReleased: true });
 }
 

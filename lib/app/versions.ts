@@ -15,6 +15,7 @@
  * Version directories are numbered because their paths appear in logs. Naming them by hash would be unsafe, since a
  * version's hash is derived partly from secrets.
  */
+import { basename } from "node:path";
 import { attempt } from "../base/attempt.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, readStored, TEXT } from "../base/schema.ts";
 import type { Files } from "../platform/platform.ts";
@@ -61,6 +62,11 @@ export class Versions {
 
   find(digest: string): Version | undefined {
     return this.#built().find((version) => version.digest === digest);
+  }
+
+  /** True if the version has run on this host, and the running version was built after it. */
+  hasBeenReplaced({ path, lastUse }: Version): boolean {
+    return lastUse > 0 && Number(basename(path)) < Number(basename(this.#runningPath() ?? ""));
   }
 
   /** Returns the path for a new version. */

@@ -67,7 +67,13 @@ export async function serve({ platform }: Context, name: string, args: readonly 
   const caller = new Caller(standardChannel());
   try {
     const versions = new Versions(stateDirectory(name), platform.files);
-    await { prepare, switch: switchVersion }[step]({ caller, processes: app.processes, versions, platform });
+    await { prepare, switch: switchVersion }[step]({
+      app: name,
+      caller,
+      processes: app.processes,
+      versions,
+      platform,
+    });
     return 0;
   } catch (error) {
     // Report every error to the user, including system errors such as a full disk.

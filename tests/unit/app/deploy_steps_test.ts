@@ -20,11 +20,11 @@ testHost(
 );
 
 testHost(
-  "`build` and `release` do not run again for the same files, but do if .env changes",
+  "`build` does not run again for the same files, and `release` does not for the running version",
   async (host) => {
     const [v1, v2] = [await host.pack("v1", { env: "A=1" }), await host.pack("v2", { env: "A=1" })];
     for (const version of [v1, v1, v2, v1]) await host.deploy(version);
-    deepEqual(await host.takeLog(), ["build v1", "release v1", "build v2", "release v2"]);
+    deepEqual(await host.takeLog(), ["build v1", "release v1", "build v2", "release v2", "release v1"]);
     await Deno.writeTextFile(`${v1.directory}/.env`, "A=2");
     const running = await host.sh("realpath current");
     await host.deploy(v1);
@@ -32,6 +32,30 @@ testHost(
     ok(running !== await host.sh("realpath current"));
   },
 );
+
+testHost("`release` runs again when a version is rolled out after its rollback", async (host) => {
+  const [v1, v2] = [await host.pack("v1"), await host.pack("v2")];
+  for (const version of [v1, v2]) await host.deploy(version);
+  await host.takeLog();
+  await host.deploy(v1, "rollback");
+  await host.deploy(v1);
+  deepEqual(await host.takeLog(), []);
+  await host.deploy(v2);
+  deepEqual(await host.takeLog(), ["release v2"]);
+});
+
+testHost("a failed `release` suggests a rollback only for an earlier version", async (host) => {
+  const procfile = "web: x\nrelease: test ! -e ../../../broken";
+  const [v1, v2] = [await host.pack("v1", { procfile }), await host.pack("v2", { procfile })];
+  for (const version of [v1, v2]) await host.deploy(version);
+  await host.sh("touch broken");
+  match(
+    await host.refusal(v1),
+    /^To go back .* `serf rollback shop v1`\. release failed with exit status 1$/m,
+  );
+  await host.deploy(v1, "rollback");
+  match(await host.refusal(v2), /^release failed with exit status 1$/m);
+});
 
 testHost(
   "`release` runs only in a rollout, even if a catch-up already installed the version",

@@ -57,7 +57,13 @@ class Host {
   async #serve(step, connection) {
     const caller = new Caller(connection);
     const { processes } = parseApp("shop", ["web=8080", "worker"]);
-    await step({ caller, processes, versions: new Versions(this.root, platform.files), platform })
+    await step({
+      app: "shop",
+      caller,
+      processes,
+      versions: new Versions(this.root, platform.files),
+      platform,
+    })
       .then(() => connection.write(Uint8Array.of(SUCCESS)), (error) => caller.say(error.message));
     await connection.drained();
     connection.close();
