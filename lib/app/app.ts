@@ -2,6 +2,7 @@
  * Describes an application installed with `serf app`, and derives the names of its user account, systemd units and
  * files. See apps.md.
  */
+import { SCRIPTS_PARENT, STATE_PARENT } from "../base/app_places.ts";
 import { printableLine } from "../base/printable.ts";
 
 /** An error that the user can correct. Its message is one line. */
@@ -26,6 +27,8 @@ export interface App {
   readonly host?: string | undefined;
   /** The absolute path of its signers file. "" turns signatures off, and undefined keeps the current setting. */
   readonly signers?: string | undefined;
+  /** Paths in a version's directory to add to the disposable ones. "" forgets the earlier ones. */
+  readonly disposable?: readonly string[] | undefined;
 }
 
 /** The steps that the agent asks systemd to run. They are socket-activated, and don't run as the agent's user. */
@@ -36,8 +39,7 @@ export type Step = typeof STEPS[number];
 export const ONE_OFF_COMMANDS: readonly string[] = ["build", "release"];
 
 export const UNIT_DIRECTORY = "/etc/systemd/system";
-export const SCRIPTS_PARENT = "/etc/serf-apps";
-export const STATE_PARENT = "/var/lib/serf-apps";
+export { SCRIPTS_PARENT, STATE_PARENT };
 /** Relative to /run. */
 export const RUNTIME_PARENT = "serf-apps";
 
@@ -139,6 +141,11 @@ export function logsQueryOf(app: string): string {
 /** This directory is owned by root. */
 export function scriptDirectory(app: string): string {
   return `${SCRIPTS_PARENT}/${app}`;
+}
+
+/** Lists the paths from `-disposable`, one per line. */
+export function disposableList(app: string): string {
+  return `${scriptDirectory(app)}/disposable`;
 }
 
 /** This directory is owned by the application's user, so root must not follow symlinks in it. */

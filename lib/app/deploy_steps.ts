@@ -10,25 +10,27 @@ import { mentionsFullDisk } from "../base/error_kinds.ts";
 import { errorText } from "../base/error_text.ts";
 import { MOUNT_TABLE_PATH, mountPointsIn } from "../base/mount_table.ts";
 import { looksLikeFlag, shellWord } from "../base/shell_command.ts";
-import type { Platform } from "../platform/platform.ts";
 import { AppError, type Process } from "./app.ts";
 import { ENV_FILE } from "../base/app_file_names.ts";
 import { REACH_FUNCTION } from "./listeners.ts";
 import { DEPLOYMENT, type Deployment } from "./sent_files.ts";
 import { outputOf, quote } from "./shell.ts";
-import type { Caller } from "./step_protocol.ts";
 import { linesOnDroppedVariables, notesOnChangedVariables, notesOnSwitch } from "./switch_notes.ts";
 import { SENT_ENV } from "./variables.ts";
+import {
+  type DataContext,
+  linkPersistedPaths,
+  notesOnWrittenFiles,
+  requireNoDatabase,
+  rescueWrittenFiles,
+} from "./version_data.ts";
 import { readProcfile, readVariables, writeScripts } from "./version_scripts.ts";
 import type { Version, Versions } from "./versions.ts";
+import { recordBuiltFiles, recordReleasedFiles } from "./written_files.ts";
 
-export interface StepContext {
-  readonly app: string;
-  readonly caller: Caller;
+export interface StepContext extends DataContext {
   /** The processes that this host runs. */
   readonly processes: readonly Process[];
-  readonly versions: Versions;
-  readonly platform: Pick<Platform, "runScript">;
 }
 
 /** The context of a step that has received all its input. `signal` kills its commands if the handler exits. */
@@ -49,11 +51,14 @@ export async function prepare(context: StepContext): Promise<void> {
   checkSecrets(deployment, versions);
   const known = versions.find(deployment.digest);
   const path = known?.path ?? versions.nextPath();
+  const replaced = replacedBy(path, versions);
+  if (replaced !== undefined && !isUrgent(deployment)) await requireNoDatabase(replaced, context);
   for (const surplus of versions.surplus(path)) await removeTree(surplus, context);
   if (known === undefined) await receiveArchive(path, deployment.archiveBytes, context);
   const work = { ...context, signal: caller.watch() };
   const version = known ?? await build(path, deployment, work);
   checkPorts(path, work);
+  if (path !== versions.running?.path) await linkPersistedPaths(path, work);
   for (const line of linesOnDroppedVariables(version, versions)) caller.say(line);
   if (deployment.trigger === "rollout") await release(version, deployment.label, work);
 }
@@ -68,6 +73,9 @@ async function release(version: Version, label: string, work: Work): Promise<voi
     // The advice comes first, because a host's result is truncated.
     throw new AppError(`To go back without running release, use \`${command}\`. ${error.message}`);
   });
+  if (version.lastUse === 0 && hasLine(version.path, "release")) {
+    await recordReleasedFiles(version.path, work.platform);
+  }
   await versions.save({ ...version, isReleased: true });
 }
 
@@ -80,7 +88,13 @@ export async function switchVersion(context: StepContext): Promise<void> {
     throw new AppError("Another deployment replaced this version on disk. Roll it out again");
   }
   for (const process of processes) await recordReach(process, trigger, context);
-  const notes = notesOnSwitch(version, versions, processes);
+  const replaced = replacedBy(version.path, versions);
+  // A path may have been persisted since the version was prepared.
+  if (replaced !== undefined) await linkPersistedPaths(version.path, context);
+  const notes = [
+    ...replaced === undefined ? [] : await notesOnWrittenFiles(replaced, context),
+    ...notesOnSwitch(version, versions, processes),
+  ];
   const changes = notesOnChangedVariables(version, versions);
   await versions.switchTo(version, label);
   caller.say([`installed ${label}`, ...notes].join(". "));
@@ -95,8 +109,18 @@ async function recordReach({ name, port }: Process, trigger: string, context: St
   if (reach === "public") await context.versions.setPublic(name, true);
 }
 
-function checkSecrets({ hasEnv, trigger }: Deployment, versions: Versions): void {
-  if (hasEnv || trigger === "rollback" || trigger === "catch-up" || !versions.running?.hasEnv) return;
+/** The path of the running version, unless that is `path`. */
+function replacedBy(path: string, { running }: Versions): string | undefined {
+  return running?.path === path ? undefined : running?.path;
+}
+
+/** True for a deployment that restores service, and so must not be refused as a precaution. */
+function isUrgent({ trigger }: Deployment): boolean {
+  return trigger === "rollback" || trigger === "catch-up";
+}
+
+function checkSecrets(deployment: Deployment, versions: Versions): void {
+  if (deployment.hasEnv || isUrgent(deployment) || !versions.running?.hasEnv) return;
   throw new AppError(
     "This version has no .env, but the running version has one. Add -keep-files to keep it, or send a new one (even empty) with -file=.env",
   );
@@ -141,6 +165,7 @@ async function build(
     checkPorts(path, work);
     const notes = [...envNotes, ...notesOnArchive(path, hasEnv)];
     await runLine(path, "build", work);
+    await recordBuiltFiles(path, work.platform);
     // Flush the files before saving the record, so that a power failure cannot leave a record without its files.
     await run("sync", `sync --file-system ${quote(path)}`, work);
     const version = { path, digest, hasEnv, notes, isReleased: false, lastUse: 0 };
@@ -222,18 +247,26 @@ async function run(
 
 /**
  * Deletes a version, including any read-only directories that its archive or build created. Skips the version if
- * `serf app run` holds a lock on it.
+ * `serf app run` holds a lock on it, or if the files that it wrote cannot be kept.
  */
-async function removeTree(path: string, { caller, platform }: StepContext): Promise<void> {
+async function removeTree(path: string, context: StepContext): Promise<void> {
+  const { caller, platform } = context;
   if (!exists(path)) return;
   const [mountPoint] = mountPointsIn(Deno.realPathSync(path), Deno.readTextFileSync(MOUNT_TABLE_PATH));
   if (mountPoint !== undefined) {
     return caller.say(`${path} was not deleted, because ${mountPoint} is a mount point. Unmount it`);
   }
-  // Delete the record first, so that a partly deleted version doesn't count as built.
-  const remove = 'rm -f "$0/record.json"; chmod -fR u+rwX "$0"; rm -rf "$0"';
-  const locked = `flock --nonblock --conflict-exit-code=0 ${quote(path)} sh -c ${quote(remove)} ${
-    quote(path)
-  }`;
-  await outputOf(locked, platform);
+  const ifUnlocked = (script: string) =>
+    outputOf(
+      `flock --nonblock --conflict-exit-code=0 ${quote(path)} sh -c ${quote(script)} ${quote(path)}`,
+      platform,
+    );
+  if (await ifUnlocked('chmod -fR u+rwX "$0"; echo unlocked') === "") return;
+  try {
+    await rescueWrittenFiles(path, context);
+  } catch (error) {
+    return caller.say(`${path} was not deleted. ${errorText(error)}`);
+  }
+  // Delete these files first, so that a partly deleted version counts as neither built nor used.
+  await ifUnlocked('rm -f "$0/record.json" "$0/label"; rm -rf "$0"');
 }

@@ -9,12 +9,14 @@ import {
   type App,
   AppError,
   bootLink,
+  disposableList,
   scriptDirectory,
   serviceOf,
   stateDirectory,
   UNIT_DIRECTORY,
   userOf,
 } from "./app.ts";
+import { pathsInList } from "./app_paths.ts";
 import { homeOf, provideUser } from "./app_user.ts";
 import { AT_LOCALHOST, LISTENERS_FUNCTION } from "./listeners.ts";
 import { NEEDRESTART_DIRECTORY, needrestartFile, oneOffUnitName } from "./one_off.ts";
@@ -49,7 +51,17 @@ export function filesOf(app: App, agent: AgentService, host: Host): HostFile[] {
     ...inside(UNIT_DIRECTORY, unitsOf(app, agent), 0o644),
     ...inside(scriptDirectory(app.name), scriptsOf(app, agent.program), 0o755),
     { ...needrestartFile(app.name), mode: 0o644 },
+    ...disposableFile(app, host),
   ];
+}
+
+/** The paths add up, because each refusal suggests a command with only its own path. */
+function disposableFile({ name, disposable = [] }: App, host: Host): HostFile[] {
+  const path = disposableList(name);
+  const present = readFile(path, host);
+  if (present === undefined && disposable.length === 0) return [];
+  const paths = pathsInList([disposable.includes("") ? "" : present?.text, ...disposable].join("\n"));
+  return [{ path, text: paths.map((each) => `${each}\n`).join(""), mode: 0o644 }];
 }
 
 /**

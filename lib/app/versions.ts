@@ -5,17 +5,20 @@
  * current                  a link to the running version
  * public-NAME              a link that exists if process NAME has listened on a public address
  * killed-NAME              a link that is updated whenever systemd has to kill process NAME
+ * rescued/v2               the files that the deleted version v2 wrote into its directory
  * versions/7/app           the unpacked archive
  * versions/7/run/NAME      a script for each line of the Procfile
  * versions/7/run/.env      a script that enters the app directory and exports the variables from .env
  * versions/7/env           the original .env file, for `serf app env`
  * versions/7/label         the name that this version was last deployed under, such as `v2`
+ * versions/7/built-files   the files in the app directory after the build, with their sizes and times
  * versions/7/record.json   a file that is written once the build succeeds
  * ```
  * Version directories are numbered because their paths appear in logs. Naming them by hash would be unsafe, since a
  * version's hash is derived partly from secrets.
  */
 import { basename } from "node:path";
+import { RESCUED_DIRECTORY } from "../base/app_places.ts";
 import { attempt } from "../base/attempt.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, readStored, TEXT } from "../base/schema.ts";
 import type { Files } from "../platform/platform.ts";
@@ -33,6 +36,11 @@ export interface Version extends Of<typeof RECORD> {
   readonly path: string;
 }
 
+/** The name that a version was last deployed under. Undefined if it has never run. */
+export function labelOf(path: string): string | undefined {
+  return attempt(() => Deno.readTextFileSync(`${path}/label`).trim());
+}
+
 export class Versions {
   readonly #givenRoot: string;
   readonly #root: string;
@@ -48,6 +56,10 @@ export class Versions {
   /** The value of `DATA_DIR`. */
   get dataDirectory(): string {
     return `${this.#givenRoot}/data`;
+  }
+
+  get rescueDirectory(): string {
+    return `${this.#givenRoot}/${RESCUED_DIRECTORY}`;
   }
 
   get running(): Version | undefined {

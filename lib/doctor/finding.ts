@@ -109,6 +109,7 @@ export const REMARK_CODES = [
   "config-warning",
   "dns-client-silent",
   "edit-pending",
+  "files-rescued",
   "handler-recovered",
   "handler-removed",
   "host-refused",

@@ -56,7 +56,11 @@ export const SETUP_FIELDS = {
     "DNS names that do not exist, and that clients keep asking for.",
   ),
   silentNames: described(listOf(SILENT_NAME), "DNS names whose regular queries stopped in the last hour."),
-  /** This field and the next are present only for a few seconds after a diagnosis requests them. */
+  /** This field and the next two are present only for a few seconds after a diagnosis requests them. */
   configWarnings: described(listOf(CONFIG_WARNING), "Warnings from 'serf validate'."),
+  rescuedFiles: described(
+    listOf(TEXT),
+    "The directories that hold files which applications wrote into versions that were later deleted.",
+  ),
   unboundCopies: described(listOf(UNBOUND_COPY), "Passing copies with nothing listening on their port."),
 };

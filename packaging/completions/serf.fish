@@ -47,6 +47,7 @@ complete -c serf -n '__fish_seen_subcommand_from agent' -o dns-addr -x -d 'The U
 complete -c serf -n '__fish_seen_subcommand_from agent' -o log-level -x -a 'trace debug info warn err' -d 'The lowest level to log: trace, debug, info, warn or err.'
 complete -c serf -n '__fish_seen_subcommand_from agent' -o syslog -d 'Also send the log to syslog.'
 complete -c serf -n __fish_use_subcommand -a app -d 'Sets up and manages an application that has a Procfile'
+complete -c serf -n '__fish_seen_subcommand_from app' -o disposable -x -d 'With \'add\', a file or directory in the application\'s own directory that may be lost in a deployment, such as a cache database. May be repeated. The paths are remembered. Pass an empty value to forget them.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o dry-run -d 'With \'add\', print the files that would be written, without changing anything. With \'env\' and \'restart\', show the plan.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o exclude -x -d 'With \'logs\', hide the lines that contain this text. Hidden lines don\'t count toward -n. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o f -d 'Short for -follow.'

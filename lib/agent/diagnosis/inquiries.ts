@@ -73,6 +73,7 @@ export class Inquiries {
   readonly #closedCopies: PacedTrial<ClosedCopy[]>;
   readonly #unboundCopies: PacedTrial<UnboundCopy[]>;
   readonly #warnings: PacedTrial<ConfigWarning[]>;
+  readonly #rescuedFiles: PacedTrial<string[]>;
   readonly #disk: PacedTrial<DiskReport>;
   /** Diagnoses in progress, at most one per combination of `all` and `forGuest`. */
   readonly #diagnoses = new Map<string, Promise<Diagnosis>>();
@@ -86,6 +87,7 @@ export class Inquiries {
     this.#closedCopies = new PacedTrial(clock, agent.logger, () => this.#findClosedCopies());
     this.#unboundCopies = new PacedTrial(clock, agent.logger, () => this.#findUnboundCopies());
     this.#warnings = new PacedTrial(clock, agent.logger, () => this.findWarnings());
+    this.#rescuedFiles = new PacedTrial(clock, agent.logger, () => this.#findRescuedFiles());
     this.#disk = new PacedTrial(clock, agent.logger, () => agent.deployments.inspectDisk());
     this.reporter = new Reporter({
       clock,
@@ -167,7 +169,14 @@ export class Inquiries {
 
   /** Runs all self-tests. Never rejects. */
   #runTrials(): Promise<unknown> {
-    const trials = [this.nextStart, this.#closedCopies, this.#unboundCopies, this.#warnings, this.#disk];
+    const trials = [
+      this.nextStart,
+      this.#closedCopies,
+      this.#unboundCopies,
+      this.#warnings,
+      this.#rescuedFiles,
+      this.#disk,
+    ];
     return Promise.allSettled(trials.map((trial) => trial.run()));
   }
 
@@ -185,6 +194,11 @@ export class Inquiries {
     return await findUnboundCopies(checks, this.#agent.serf.memberlist.local.address, this.#platform);
   }
 
+  async #findRescuedFiles(): Promise<string[]> {
+    const { findRescuedFiles } = await import("./rescued_files.ts");
+    return findRescuedFiles(this.#agent.handlers.configured, this.#platform.files);
+  }
+
   #setupReport(): HostReport {
     const { history, hostServices, serf } = this.#agent;
     const isBack = (name: string) =>
@@ -195,6 +209,7 @@ export class Inquiries {
       unknownNames: this.unknownNames(),
       silentNames: this.silentNames(),
       configWarnings: this.#warnings.recent ?? [],
+      rescuedFiles: this.#rescuedFiles.recent ?? [],
       unboundCopies: this.#unboundCopies.recent ?? [],
     } satisfies HostReport;
     return Object.fromEntries(

@@ -2,12 +2,14 @@
  * Implements `serf app call` and `serf app serve`, the client and server for an application's deployment steps. An
  * event handler runs the client, and a systemd unit runs the server. The two communicate over a socket.
  */
-import { parseApp, parseAppName, stateDirectory, type Step, STEPS } from "../../app/app.ts";
+import { disposableList, parseApp, parseAppName, stateDirectory, type Step, STEPS } from "../../app/app.ts";
+import { pathsInList } from "../../app/app_paths.ts";
 import { prepare, switchVersion } from "../../app/deploy_steps.ts";
 import { chunksOf, type Deployment, readSentFiles } from "../../app/sent_files.ts";
 import { Caller, callStep, dialStep, standardChannel } from "../../app/step_protocol.ts";
 import { CHANGED_NOTE } from "../../app/switch_notes.ts";
 import { Versions } from "../../app/versions.ts";
+import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { printableLine } from "../../base/printable.ts";
 import { serviceInNotice } from "../../base/restart_notice.ts";
@@ -67,9 +69,11 @@ export async function serve({ platform }: Context, name: string, args: readonly 
   const caller = new Caller(standardChannel());
   try {
     const versions = new Versions(stateDirectory(name), platform.files);
+    const disposable = pathsInList(attempt(() => platform.files.readText(disposableList(name))));
     await { prepare, switch: switchVersion }[step]({
       app: name,
       caller,
+      disposable,
       processes: app.processes,
       versions,
       platform,

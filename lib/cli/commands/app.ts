@@ -7,6 +7,7 @@ import { add, remove } from "../app/add_and_remove.ts";
 import { env } from "../app/env.ts";
 import { ENV_FORMS } from "../app/env_hints.ts";
 import { DEFAULT_LINES, logs } from "../app/logs.ts";
+import { persist } from "../app/persist.ts";
 import { hintOnArguments } from "../app/restart_hints.ts";
 import { run } from "../app/run.ts";
 import { call, serve } from "../app/steps.ts";
@@ -32,7 +33,8 @@ const restart: Action["run"] = async (context, app) =>
   (await import("../app/restart.ts")).restart(context, app);
 
 const ACTIONS: ReadonlyMap<string, Action> = new Map([
-  ["add", { run: add, argsMax: Infinity, flags: ["dry-run", "host", "signers"] }],
+  ["add", { run: add, argsMax: Infinity, flags: ["disposable", "dry-run", "host", "signers"] }],
+  ["persist", { run: persist, argsMax: Infinity }],
   ["remove", { run: remove, argsMax: 0 }],
   ["run", { run, argsMax: Infinity }],
   ["env", { run: env, argsMax: Infinity, flags: ["dry-run", "unset"] }],
@@ -44,7 +46,7 @@ const ACTIONS: ReadonlyMap<string, Action> = new Map([
   ["serve", { run: serve, argsMax: Infinity }],
 ]);
 
-const PUBLIC_ACTIONS = ["add", "env", "logs", "remove", "restart", "run", "status"];
+const PUBLIC_ACTIONS = ["add", "env", "logs", "persist", "remove", "restart", "run", "status"];
 
 /** Maps each of our commands to the names that other tools use for it. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
@@ -72,6 +74,13 @@ const ALTERNATIVES: ReadonlyMap<string, string> = new Map([
 ]);
 
 const OWN_FLAGS = [
+  flag(
+    "disposable",
+    "list",
+    "=PATH",
+    "With 'add', a file or directory in the application's own directory that may be lost in a deployment, such " +
+      "as a cache database. May be repeated. The paths are remembered. Pass an empty value to forget them.",
+  ),
   flag(
     "dry-run",
     "bool",
@@ -170,6 +179,8 @@ export default defineCommand<Platform>({
     "'serf app env shop' prints the '.env' file of the version that is running on this host. " +
     "'serf app env shop KEY=VALUE' changes a variable on all hosts, by rolling out the running version with " +
     "the edited file. 'KEY=-' reads the value from standard input. Both forms require root.",
+    "'serf app persist shop storage' moves a file or directory from the running version to the data directory, " +
+    "and links it into every version on this host. It requires root, and restarts the processes.",
     "'serf app remove shop' stops the application on this host, but keeps its data.",
   ],
   flags: [...OWN_FLAGS, ...RPC_FLAGS],

@@ -106,3 +106,15 @@ function choicesText(wanted: string, services: readonly string[]): string {
   const nearest = services.length > 1 ? nearestWord(wanted, services) : undefined;
   return nearest === undefined ? list : `${list} Did you mean ${nearest}?`;
 }
+
+export function rescuedFiles({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, rescuedFiles: paths = [] }) =>
+    paths.map((path) => ({
+      member,
+      text: (hosts: string) =>
+        `Files that an application wrote outside DATA_DIR were moved to ${path} on ${hosts}. ` +
+        "Copy what you need, and then delete that directory. To keep such files in place, use 'serf app persist'.",
+    }))
+  );
+  return sharedRemarks("files-rescued", remarks);
+}

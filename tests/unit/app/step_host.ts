@@ -21,6 +21,7 @@ class Host {
   ended;
   /** The PATH of all commands. */
   path;
+  disposable = [];
 
   constructor(readonly root: string) {}
 
@@ -60,6 +61,7 @@ class Host {
     await step({
       app: "shop",
       caller,
+      disposable: this.disposable,
       processes,
       versions: new Versions(this.root, platform.files),
       platform,

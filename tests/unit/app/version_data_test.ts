@@ -1,0 +1,161 @@
+/** What happens to the files that an application writes into its own directory. */
+import { persistScripts } from "../../../lib/app/persisted_paths.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { testHost } from "./step_host.ts";
+
+/** Writes a file that looks like an SQLite database, and ends with `content`. */
+const database = (path: string, content = "rows") =>
+  `mkdir -p "$(dirname '${path}')" && printf 'SQLite format 3\\0%496s' ${content} >'${path}'`;
+const inApp = (host, command: string) => host.sh(`cd current/app && ${command}`);
+const deployAll = async (host, ...names: string[]) => {
+  for (const name of names) await host.deploy(await host.pack(name));
+};
+
+/** Does what `serf app persist` does while the processes are stopped. @returns why it cannot. */
+async function persist(host, path: string): Promise<string> {
+  const { check, move } = persistScripts(host.root, path);
+  const problem = await host.sh(`mkdir -p data; ${check}`);
+  return problem || await host.sh(`true; ${move}`);
+}
+
+testHost(
+  "a database fails a rollout before the build, but not a restart, rollback or catch-up",
+  async (host) => {
+    const [v1, v2] = [await host.pack("v1"), await host.pack("v2")];
+    await host.deploy(v1);
+    await inApp(host, database("storage/my data"));
+    await host.takeLog();
+    for (const trigger of ["rollout", ""]) {
+      const output = await host.refusal(v2, trigger);
+      match(output, /^ {2}serf app persist shop 'storage\/my data'$/m);
+      match(output, /^ {2}serf app add -disposable='storage\/my data' shop$/m);
+      match(output, /without the SQLite database storage\/my data, .* -disposable on this host\n$/);
+    }
+    equal(await host.deploy(v1), "installed v1\n");
+    deepEqual(await host.takeLog(), []);
+    for (const trigger of ["rollback", "catch-up"]) {
+      match(await host.deploy(v2, trigger), /stay behind in .*versions\/1\/app: storage\/my data\n$/);
+      await host.deploy(v1);
+    }
+  },
+);
+
+testHost("a database from the archive or the build counts only once it has changed", async (host) => {
+  const files = {
+    procfile: `web: x\nworker: x\nbuild: ${database("built.db")}`,
+    edit: database("shipped.db"),
+  };
+  await host.deploy(await host.pack("v1", files));
+  await inApp(host, "touch shipped.db-wal; truncate -s 32K shipped.db-shm; chmod -R g+r .");
+  equal(await host.deploy(await host.pack("v2", files)), "installed v2\n");
+  await inApp(host, `echo rows >shipped.db-wal; ${database("built.db", "other")}`);
+  match(await host.refusal(await host.pack("v3")), /persist shop built\.db shipped\.db$/m);
+  host.disposable = ["built.db", "shipped.db"];
+  equal(await host.deploy(await host.pack("v3")), "installed v3\n");
+});
+
+testHost("of the files that `release` writes, only a database counts", async (host) => {
+  const procfile = `web: x\nworker: x\nrelease: echo 1 >style.css; ${database("a.db")}`;
+  await host.deploy(await host.pack("v1", { procfile }));
+  match(await host.deploy(await host.pack("v2"), "rollback"), /app: a\.db\n$/);
+});
+
+testHost("temporary files, logs, caches and linked files are ignored", async (host) => {
+  await deployAll(host, "v1");
+  const paths = [
+    "tmp/cache/a.db",
+    "log/a",
+    "a/__pycache__/b",
+    "storage/logs/a",
+    "app.log",
+    "../../../data/a.db",
+  ];
+  await inApp(
+    host,
+    `${paths.map((path) => database(path)).join("; ")}; ln -s ../../../data all; ln -s all/a.db .`,
+  );
+  equal(await host.deploy(await host.pack("v2")), "installed v2\n");
+  await deployAll(host, "v3", "v4");
+  equal(await host.sh("ls data; test ! -e rescued"), "a.db");
+});
+
+testHost(
+  "written files are named in the result, and moved aside when their version is deleted",
+  async (host) => {
+    await deployAll(host, "v1");
+    await inApp(
+      host,
+      `mkdir -p uploads/logs; cd uploads; echo 1 >logs/a; echo 2 >"$(printf 'caf\\351\\n')"; echo 3 >../-n
+    echo 4 >old; touch -d 2001-01-01 old; echo 5 >000003.log; chmod 0 logs`,
+    );
+    match(
+      await host.deploy(await host.pack("v2")),
+      /: -n, uploads\/000003\.log, uploads\/caf.* and \d more\n$/,
+    );
+    await deployAll(host, "v3", "v4");
+    deepEqual(await host.unpacked(), ["v2", "v3", "v4"]);
+    equal(await host.sh("find rescued/v1 -type f -exec cat {} + | sort | xargs"), "1 2 3 4 5");
+
+    await host.deploy(await host.pack("v1", { env: "A=1" }));
+    await inApp(host, "echo 6 >./-n");
+    for (const name of ["v5", "v6", "v7"]) await host.deploy(await host.pack(name, { env: "" }));
+    equal(await host.sh("cat rescued/*/-n | sort | xargs"), "3 6");
+  },
+);
+
+testHost("a version is kept if its files cannot be moved aside", async (host) => {
+  await deployAll(host, "v1");
+  await inApp(host, "echo 1 >upload; touch ../../../rescued");
+  await deployAll(host, "v2", "v3", "v4");
+  equal(await host.sh("cat versions/1/app/upload"), "1");
+});
+
+testHost("a database is also found in a version that has no list of its built files", async (host) => {
+  await host.deploy(await host.pack("v1", { edit: database("shipped.db") }));
+  await inApp(host, `rm ../built-files; ${database("own.db")}`);
+  match(await host.refusal(await host.pack("v2")), /persist shop own\.db$/m);
+});
+
+testHost("a persisted path reaches `release`, later versions and earlier ones", async (host) => {
+  const files = { procfile: "web: tail -c 3 db/a.db\nworker: x" };
+  const [v1, v2] = [await host.pack("v1", files), await host.pack("v2", files)];
+  await host.deploy(v1, "catch-up");
+  await inApp(host, database("db/a.db", "old"));
+  await host.deploy(v2, "catch-up");
+  await inApp(host, `${database("db/a.db", "new")}; echo recent >db/a.db-wal`);
+  equal(await persist(host, "db/a.db"), "");
+  equal(await persist(host, "db/a.db"), "done");
+  equal(await host.sh("cat data/db/a.db-wal"), "recent");
+
+  const procfile = "web: tail -c 3 db/a.db\nworker: x\nrelease: test -L db/a.db";
+  equal(await host.deploy(await host.pack("v3", { procfile, edit: database("db/a.db") })), "installed v3\n");
+  equal(await host.runWeb(), "new");
+  await host.deploy(v1, "rollback");
+  equal(await host.runWeb(), "new");
+  equal(await host.sh("tail -c 3 rescued/v1/db/a.db"), "old");
+});
+
+testHost(
+  "a directory can be persisted after a database inside it, and nothing is overwritten",
+  async (host) => {
+    await deployAll(host, "v1");
+    await inApp(host, `${database("storage/a.db", "new")}; echo 1 >storage/upload`);
+    equal(await persist(host, "storage/a.db"), "");
+    await host.sh("echo other >data/storage/upload");
+    match(await persist(host, "storage"), /data\/storage\/upload already exists/);
+    match(await persist(host, "missing"), /no such file/);
+    await host.sh("rm data/storage/upload");
+    equal(await persist(host, "storage"), "");
+    await deployAll(host, "v2");
+    equal(await inApp(host, "cat storage/upload; tail -c 3 storage/a.db"), "1\nnew");
+  },
+);
+
+testHost("a version's own link into DATA_DIR does not make a persisted file disappear", async (host) => {
+  await deployAll(host, "v1");
+  await inApp(host, database("storage/a.db", "new"));
+  equal(await persist(host, "storage/a.db"), "");
+  await host.deploy(await host.pack("v2", { edit: `ln -s ${host.root}/data/storage .` }));
+  equal(await inApp(host, "tail -c 3 storage/a.db"), "new");
+  ok(Deno.lstatSync(`${host.root}/data/storage/a.db`).isFile);
+});
