@@ -369,13 +369,27 @@ testInit(
   },
 );
 
+testInit("a second agent on a host gets ports of its own, or no files", async (one) => {
+  const secret = await one.run("serf init -dir=first");
+  await one.startAgent("serf agent -config-dir=first");
+  const join = `echo ${quoted(secret)} | serf init -dir=d -join=- -node=second`;
+  for (const command of [join, "serf init -dir=d"]) {
+    await one.refuses(command, /^Port 7946 is already in use .* -port, or stop that program/);
+  }
+  await one.run("test ! -e d");
+  const output = await one.run(`${join} -port=7947`);
+  ok(!output.includes("Warning"), output);
+  await one.startAgent();
+  await one.untilAlive(2);
+  const [exports] = /export SERF_RPC_ADDR=\S+ SERF_TOKEN_DIR=\S+/.exec(output)!;
+  match(await one.run(`${exports}; serf info`), /name = second/);
+});
+
 testInit(
   "a named cluster runs beside another one, and its scripts talk to their own agent",
   async (one, two) => {
     await one.run("serf init -dir=plain -access=open");
     await one.startAgent("serf agent -config-dir=plain");
-    const taken = await one.run("serf init -dir=second -access=group");
-    match(taken, /^Warning: Port 7946 is already in use\..*\nWarning: Port 7373 is already in use\./);
 
     const output = await one.run("serf init -dir=d -cluster=cache -access=group");
     ok(!output.includes("Warning"), output);

@@ -3,7 +3,7 @@ import { configDirectory, DEFAULT_CLUSTER, namedClusters } from "../../access/cl
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { readConfigPaths } from "../../agent/config/config_file.ts";
-import type { ConfigLayer, ConfigValues } from "../../agent/config/config_layer.ts";
+import { type ConfigLayer, type ConfigValues, DEFAULTS } from "../../agent/config/config_layer.ts";
 import { withPort } from "../../agent/invitation.ts";
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
@@ -53,13 +53,15 @@ export function gossipPortOf(cluster: string): number {
  * @param flagged the value of `-port`.
  * @param invited the port in the join secret.
  * @param layer the options from the existing files. Any addresses that they set are kept.
+ * @param hasAgent true if this cluster's agent is already running.
  * @throws {CommandFailure}
  */
 export function choosePorts(
-  { cluster, directory }: Places,
+  { cluster, directory, user }: Places,
   flagged: number | undefined,
   invited: number | undefined,
   layer: ConfigLayer,
+  hasAgent: boolean,
   platform: Platform,
 ): ConfigLayer {
   if (flagged !== undefined && !isPort(flagged)) {
@@ -75,10 +77,11 @@ export function choosePorts(
       `A file in ${directory} sets 'bind' without port ${port}. Add the port there, then rerun this command`,
     );
   }
+  const needsRpcPort = layer.rpcAddr === undefined &&
+    (isNamed || user === undefined && !hasAgent && isRpcTaken(DEFAULTS.rpcAddr, platform));
   return {
     ...port !== undefined && layer.bind === undefined && { bind: `0.0.0.0:${port}` },
-    ...isNamed && layer.rpcAddr === undefined &&
-      { rpcAddr: `${LOOPBACK}:${freeRpcPort(cluster, port!, platform)}` },
+    ...needsRpcPort && { rpcAddr: `${LOOPBACK}:${freeRpcPort(cluster, port ?? DEFAULT_PORT, platform)}` },
   };
 }
 
@@ -109,34 +112,32 @@ function reservedPorts(own: string, platform: Platform): Map<number, string> {
 
 /**
  * @param agentPort the gossip port of this cluster's agent if it is already running, as it is after installation.
- * @returns warnings about ports in use. With `-dir`, these are not errors, because the agent's flags may override them.
- * @throws {CommandFailure} if the systemd service's gossip port is in use.
+ * @throws {CommandFailure} if the agent could not start, because one of its ports is in use.
  */
 export async function checkPorts(
   { bind, rpcAddr }: AgentConfig,
-  { cluster, config, user }: Places,
+  { cluster, directory, user }: Places,
   agentPort: number | undefined,
   platform: Platform,
-): Promise<string[]> {
-  const isTaken = await isBound(bind.host || "0.0.0.0", bind.port, platform);
-  if (user === undefined) {
-    const rpc = attempt(() => splitJoinAddress(rpcAddr, 0));
-    const advice = (key: string) =>
-      `Unless this agent is the one using it, change '${key}' in ${config}, or use -cluster=NAME`;
-    return [
-      ...isTaken ? [`Port ${bind.port} is already in use. ${advice("bind")}`] : [],
-      ...rpc && isListening(rpc.host, rpc.port, platform)
-        ? [`Port ${rpc.port} is already in use. ${advice("rpc_addr")}`]
-        : [],
-    ];
+): Promise<void> {
+  if (bind.port === agentPort) return;
+  const owner = user === undefined ? undefined : reservedPorts(cluster, platform).get(bind.port);
+  if (owner !== undefined || await isBound(bind.host || "0.0.0.0", bind.port, platform)) {
+    const by = owner === undefined ? "another program" : `the cluster '${owner}'`;
+    const stop = user === undefined ? ", or stop that program" : "";
+    throw new CommandFailure(
+      `Port ${bind.port} is already in use by ${by}. Choose a different port with -port${stop}`,
+    );
   }
-  if (bind.port === agentPort) return [];
-  const owner = reservedPorts(cluster, platform).get(bind.port);
-  if (!isTaken && owner === undefined) return [];
-  const by = owner === undefined ? "another program" : `the cluster '${owner}'`;
+  if (user !== undefined || agentPort !== undefined || !isRpcTaken(rpcAddr, platform)) return;
   throw new CommandFailure(
-    `Port ${bind.port} is already in use by ${by}. Choose a different port with -port`,
+    `The RPC address ${rpcAddr} is already in use. Change 'rpc_addr' in ${directory}, then rerun this command`,
   );
+}
+
+function isRpcTaken(address: string, platform: Platform): boolean {
+  const rpc = attempt(() => splitJoinAddress(address, 0));
+  return rpc !== undefined && isListening(rpc.host, rpc.port, platform);
 }
 
 function isListening(host: string, port: number, platform: Platform): boolean {

@@ -258,7 +258,7 @@ class SetUp {
     this.#requireNoFile(places.config, "does not set an encryption key");
     this.#requireNoFile(places.keyring, "the configuration does not use it");
     const key = invitation?.key ?? newKey(platform.random);
-    const chosen = this.#chooseOptions(present, layer);
+    const chosen = this.#chooseOptions(present, layer, agent !== undefined);
     const canRestrict = places.tokens !== undefined;
     const added = this.#accessFiles(
       present,
@@ -268,7 +268,7 @@ class SetUp {
     const retryJoin = this.#addressesToJoin(portOf(chosen.bind ?? present.bind));
     const prepare = (more: ConfigLayer) => this.#prepare(key, { ...chosen, retryJoin, ...more }, present);
     const first = await prepare({});
-    const portFaults = await checkPorts(
+    await checkPorts(
       first.config,
       places,
       gossipPortOfAgent(agent?.port, present),
@@ -284,7 +284,6 @@ class SetUp {
     if (trial?.accepting !== undefined) this.#report.say(`The member at ${trial.accepting} accepts the key.`);
     if (proven !== undefined) this.#report.provenAddress(own, first.own);
     const faults = [
-      ...portFaults,
       ...trial?.warnings ?? [],
       ...await this.#otherClusters(present),
       ...isRestricted ? [] : this.#openAccess(config),
@@ -309,13 +308,13 @@ class SetUp {
   }
 
   /** Derives the config options from the flags and the join secret. */
-  #chooseOptions(present: ConfigValues, layer: ConfigLayer): ConfigLayer {
+  #chooseOptions(present: ConfigValues, layer: ConfigLayer, hasAgent: boolean): ConfigLayer {
     const { flags, platform } = this.#context;
     const invitation = this.#invitation;
     const chosen = {
       ...this.#flagged,
       ...invitation && { profile: invitation.profile, label: invitation.label },
-      ...choosePorts(this.#places, flags.int("port"), invitation?.port, layer, platform),
+      ...choosePorts(this.#places, flags.int("port"), invitation?.port, layer, hasAgent, platform),
     };
     this.#requireAgreement(chosen, layer);
     return layer.advertise === undefined

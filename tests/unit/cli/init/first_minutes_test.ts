@@ -140,6 +140,19 @@ Deno.test("init fails if a program other than the service's agent has the gossip
   match(await host.init(), /^Wrote/);
 });
 
+Deno.test("init -dir never writes a port that is in use", async () => {
+  const host = new Host(PRIVATE, { "/e/own.json": '{"rpc_addr": "127.0.0.1:7373"}' });
+  host.takenPorts = [7946];
+  host.listenStream = (_host, port) => {
+    if (port === 7373) throw new ListenError("tcp", true, "bind: address already in use");
+    return { close() {} };
+  };
+  const join = host.join(secretOf("10.0.0.1:7946"));
+  await host.refuses(["-dir=/d", join], /^Port 7946 is already in use .* -port, or stop that program\n$/);
+  await host.refuses(["-dir=/e", join, "-port=8000"], /^The RPC address 127\.0\.0\.1:7373 is already in use/);
+  match(await host.init("-dir=/d", join, "-port=8000"), /SERF_RPC_ADDR=127\.0\.0\.1:2\d{4} /);
+});
+
 Deno.test("init refuses a port that another cluster on the host uses for gossip or RPC", async () => {
   const hostWith = (config) => new Host(PRIVATE, { "/etc/serf@a/cluster.json": JSON.stringify(config) });
   const bind = "0.0.0.0:8000";
@@ -194,7 +207,7 @@ Deno.test("init -format=json names the unit, and asks for a restart until the ag
   deepEqual(await outcome("-access=group"), ["serf", true, true]);
   deepEqual(await outcome("-access=group"), ["serf", false, true]);
   deepEqual(await outcome("-cluster=cache"), ["serf@cache", true, true]);
-  deepEqual(await outcome("-dir=/d"), [undefined, true, true]);
+  deepEqual(await outcome("-dir=/d", "-port=8000"), [undefined, true, true]);
 });
 
 Deno.test("init refuses a container bridge address that the agent would restore from its snapshot", async () => {
