@@ -17,6 +17,14 @@ export function tagFilter(query: URLSearchParams): (tags: Readonly<Record<string
   return (tags) => wanted.every(([key, value]) => Object.hasOwn(tags, key) && tags[key] === value);
 }
 
+/** Parses a Boolean parameter as Consul does, where `?passing` means true. @throws {HttpError} 400. */
+export function switchIn(query: URLSearchParams, name: string): boolean {
+  const text = single(query, name) ?? "false";
+  if (/^(?:|1|t|true)$/i.test(text)) return true;
+  if (/^(?:0|f|false)$/i.test(text)) return false;
+  throw new HttpError(400, `The '${name}' parameter must be 'true' or 'false'.`);
+}
+
 /** Parses the `port` parameter. @throws {HttpError} 400. */
 export function portNumber(query: URLSearchParams): number {
   const text = single(query, "port") ?? "";

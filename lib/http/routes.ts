@@ -4,11 +4,11 @@ import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, TEXT } from 
 import { DIAGNOSIS } from "../doctor/finding.ts";
 import { CLUSTER_HISTORY } from "../history/schema.ts";
 import { MEMBER, type MemberReport, REPORT } from "../report/report.ts";
-import { SERVICES } from "../report/services.ts";
-import { COORDINATE, KEYS } from "./cluster_source.ts";
+import { SERVICES, type Services } from "../report/services.ts";
+import { type ClusterSource, COORDINATE, KEYS } from "./cluster_source.ts";
 import { HttpError } from "./http_error.ts";
 import { openApiDocument } from "./openapi.ts";
-import { tagFilter } from "./parameters.ts";
+import { switchIn, tagFilter } from "./parameters.ts";
 import { BASE64, decodePayload, orRefuse } from "./payloads.ts";
 import { DEPLOY_ROUTES } from "./deploy_routes.ts";
 import { EVENTS_TYPE, jsonResponse, type Route, TEXT_TYPE, textResponse } from "./route.ts";
@@ -29,6 +29,7 @@ const QUERY = objectOf(
 );
 
 const TAG = "A tag, written as 'key=value'. May be repeated.";
+const PASSING = "Set to 'true' to list only the passing copies. 'total' still counts all copies.";
 
 export const ROUTES: readonly Route[] = [
   {
@@ -104,19 +105,20 @@ export const ROUTES: readonly Route[] = [
     path: "/v1/services",
     command: "services",
     summary: "The services of the cluster, with the state of each copy.",
+    parameters: { passing: PASSING },
     schema: SERVICES,
-    answer: async ({ context }) => jsonResponse(await context.source.services("")),
+    answer: async ({ context, query }) => jsonResponse(await selectedServices(context.source, "", query)),
   },
   {
     method: "GET",
     path: "/v1/services/{name}",
     command: "services",
     summary: "One service. Up to 32 members are asked why their copies are failing.",
-    parameters: { name: "The name of the service." },
+    parameters: { name: "The name of the service.", passing: PASSING },
     statuses: { 404: "No member has this service." },
     schema: SERVICES,
-    async answer({ context, path }) {
-      const found = await context.source.services(path["name"]!);
+    async answer({ context, path, query }) {
+      const found = await selectedServices(context.source, path["name"]!, query);
       if (found.services.length === 0) throw new HttpError(404, "No member has a service with this name.");
       return jsonResponse(found);
     },
@@ -250,6 +252,21 @@ export const ROUTES: readonly Route[] = [
     answer: async ({ context }) => pageResponse(await context.page()),
   },
 ];
+
+async function selectedServices(
+  source: ClusterSource,
+  name: string,
+  query: URLSearchParams,
+): Promise<Services> {
+  const onlyPassing = switchIn(query, "passing");
+  const found = await source.services(name);
+  if (!onlyPassing) return found;
+  const services = found.services.map((service) => ({
+    ...service,
+    copies: service.copies.filter(({ state }) => state === "passing"),
+  }));
+  return { ...found, services };
+}
 
 function memberFilter(query: URLSearchParams): (member: MemberReport) => boolean {
   const status = query.get("status");

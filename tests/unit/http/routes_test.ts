@@ -53,6 +53,28 @@ Deno.test("HTTP API: members are selected by status, name and all tags", async (
   });
 });
 
+Deno.test("HTTP API: ?passing lists only the passing copies of a service", async () => {
+  await withServer({}, async ({ url }, source) => {
+    const withCopy = (name, state, more = {}) =>
+      fakeMemberReport(name, { copies: [{ service: "web", value: "80", state, weight: 1 }], ...more });
+    const others = [
+      withCopy("b", "drained"),
+      withCopy("c", "failing"),
+      withCopy("d", "passing", { status: "failed" }),
+    ];
+    source.current = fakeReport({ members: [withCopy("a", "passing"), ...others] });
+    const names = async (path: string) =>
+      (await get(`${url}/v1/services${path}`)).body.services[0].copies.map(({ member }) => member).join("");
+    for (const path of ["/web?passing=true", "/web?passing", "/web?passing=1", "?passing=True"]) {
+      equal(await names(path), "a", path);
+    }
+    for (const path of ["/web", "/web?passing=false"]) equal(await names(path), "abcd");
+    equal((await get(`${url}/v1/services/web?passing=maybe`)).status, 400);
+    source.current = fakeReport({ members: others });
+    equal(await names("/web?passing"), "");
+  });
+});
+
 Deno.test("HTTP API: members are targets for Prometheus until they leave, with their tags as labels", async () => {
   await withServer({}, async ({ url }, source) => {
     const members = [
