@@ -95,9 +95,12 @@ groups:
 
       - alert: SerfServiceDown
         # At least half of the agents must agree. If all copies are drained, that is maintenance.
+        # If the target has a label `service` too, Prometheus renames ours to `exported_service`.
         expr: >-
-          quantile by (job, service) (0.5, serf_service_copies{state="passing"}) == 0
-          and max by (job, service) (serf_service_copies{state=~"failing|standby|down"}) > 0
+          quantile by (job, service) (0.5,
+            label_replace(serf_service_copies{state="passing"}, "service", "$1", "exported_service", "(.+)")) == 0
+          and max by (job, service) (
+            label_replace(serf_service_copies{state=~"failing|standby|down"}, "service", "$1", "exported_service", "(.+)")) > 0
         for: 2m
         labels:
           severity: critical

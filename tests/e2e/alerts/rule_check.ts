@@ -33,7 +33,7 @@ export function testAlerts(situation: Situation): void {
   });
 }
 
-function ruleTest({ series, nowMs }: ScrapedCluster, { alerts }: Situation): object {
+function ruleTest({ series, nowMs }: ScrapedCluster, { alerts, targetService }: Situation): object {
   // The answers to the last scrape can be missing.
   const last = Math.floor(nowMs / SCRAPE_MS) - 1;
   const interval = `${SCRAPE_MS}ms`;
@@ -47,11 +47,20 @@ function ruleTest({ series, nowMs }: ScrapedCluster, { alerts }: Situation): obj
       interval,
       input_series: Array.from(
         series,
-        ([name, values]) => ({ series: name, values: valuesText(values, last) }),
+        ([name, values]) => ({
+          series: withTargetService(name, targetService),
+          values: valuesText(values, last),
+        }),
       ),
       promql_expr_test: [{ expr: FIRED, eval_time: `${last * SCRAPE_MS}ms`, exp_samples: samples }],
     }],
   };
+}
+
+/** If a target and a metric have the same label, Prometheus renames the metric's. */
+function withTargetService(series: string, service: string | undefined): string {
+  if (service === undefined) return series;
+  return series.replace(/([{,] ?)service=/, "$1exported_service=").replace("{", `{service="${service}",`);
 }
 
 /** Prometheus marks a series as stale at the first scrape that lacks it. */

@@ -12,6 +12,8 @@ export interface Situation {
   readonly name: string;
   /** All alerts that fire at some time, each with its `instance` or `member` if it has one: `SerfAgentNotReady c`. */
   readonly alerts: readonly string[];
+  /** The label `service` of the scrape targets. */
+  readonly targetService?: string;
   play(cluster: ScrapedCluster): Promise<void>;
 }
 
@@ -109,6 +111,17 @@ export const FAULTS: readonly Situation[] = [
     alerts: ["SerfServiceDown"],
     async play(cluster) {
       await cluster.start({ checks: [{ ...CHECKED.checks[0], may_fail: true }] });
+      for (const host of cluster.hosts) host.serviceFails = true;
+      await cluster.run(9 * MINUTE);
+    },
+  },
+  {
+    name: "one of two services is down, and the scrape targets have a `service` label",
+    alerts: ["SerfServiceDown"],
+    targetService: "serf",
+    async play(cluster) {
+      const healthy = { name: "other", command: "true", interval: "10s", tags: { other: "1" } };
+      await cluster.start({ checks: [{ ...CHECKED.checks[0], may_fail: true }, healthy] });
       for (const host of cluster.hosts) host.serviceFails = true;
       await cluster.run(9 * MINUTE);
     },
