@@ -4,7 +4,7 @@ import { ReportIndex } from "./report_index.ts";
 import { differentKeyrings, wrongKeys } from "./rules/keys.ts";
 import { blockedTcp, blockedUdp } from "./rules/links.ts";
 import { brokenLinks } from "./rules/broken_links.ts";
-import { failedMembers, unreachable } from "./rules/unreachable.ts";
+import { failedElsewhere, failedMembers, unreachable } from "./rules/unreachable.ts";
 import { unprovenLoss } from "./rules/unproven_loss.ts";
 import { nameConflicts, wrongAddresses } from "./rules/names.ts";
 import { otherTimings, unsupportedVersions, wrongClocks } from "./rules/differences.ts";
@@ -151,7 +151,10 @@ export function examine(
   const expected = new ExpectedRestarts(facts);
   const { all, aboutLinks } = examineLinks(new ReportIndex(expected.withoutTheirLinks(facts)));
   const drained = drains(all);
-  const findings = [...expected.unexplained(aboutLinks), ...OTHER_RULES.flatMap((rule) => rule(all))];
+  const findings = [
+    ...expected.unexplained([...aboutLinks, ...failedElsewhere(facts.self)]),
+    ...OTHER_RULES.flatMap((rule) => rule(all)),
+  ];
   return {
     findings: [
       ...findings.filter(({ severity }) => severity === "error"),

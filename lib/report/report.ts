@@ -76,6 +76,16 @@ export const MEMBER = objectOf({
   tcpError: TEXT,
 }, ["reason", "copies", "copiesAtLeave", "failedRuns", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
 
+/** What an agent tells its peers about a failed member that they may never have heard of. */
+const FAILED_MEMBER = objectOf({
+  name: TEXT,
+  address: ADDRESS,
+  statusAtMs: TIME,
+  tags: mapOf(TEXT),
+  copies: listOf(SERVICE_COPY),
+  protocol: NUMBER,
+}, ["copies"]);
+
 /** The result of pinging another member over TCP, and over UDP with several packet sizes. */
 export const LINK_TEST = objectOf({
   to: described(TEXT, "The name of the member."),
@@ -291,6 +301,14 @@ export const REPORT = objectOf({
    * listed in `checks`.
    */
   members: listOf(MEMBER),
+  failedElsewhere: described(
+    listOf(MEMBER),
+    "Members that this agent doesn't list, but that other members list as failed. Omitted if empty.",
+  ),
+  failedMembers: described(
+    listOf(FAILED_MEMBER),
+    "Only in a report for another agent: the members that have been listed as failed for longest. Omitted if empty.",
+  ),
   /** The results of the last pings to other members, one for each pinged member. At most 128. */
   checks: listOf(LINK_TEST),
   pendingMs: described(
@@ -325,12 +343,15 @@ export const REPORT = objectOf({
   "joinFault",
   "rejoinFault",
   "joined",
+  "failedElsewhere",
+  "failedMembers",
   "pendingMs",
   "pings",
 ]);
 
 export type AgentReport = Of<typeof REPORT>;
 export type MemberReport = Of<typeof MEMBER>;
+export type FailedMember = Of<typeof FAILED_MEMBER>;
 export type LinkTest = Of<typeof LINK_TEST>;
 export type PingReport = Of<typeof PINGS>;
 export type Accuser = Of<typeof ACCUSER>;

@@ -3,6 +3,7 @@ import { compareBytewise } from "../base/go_text.ts";
 import { groupBy } from "../base/group_by.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { COPY_STATES, DEFAULT_WEIGHT, portsOf, type ServiceCopy } from "../base/service_copy.ts";
+import { knownMembers } from "./failed_elsewhere.ts";
 import type { AgentReport, MemberReport } from "./report.ts";
 import { AT_WORK } from "./service_checks.ts";
 import { hostOf } from "../base/human_text.ts";
@@ -54,15 +55,16 @@ export type AbsentMember = Of<typeof ABSENT_MEMBER>;
 export type FailedRuns = NonNullable<Services["failedRuns"]>[number];
 type ServiceMember = Pick<MemberReport, "name" | "address" | "status" | "tags" | "copies">;
 
-type Gossip = Pick<AgentReport, "members" | "writtenAtMs" | "restarting">;
+type Gossip = Pick<AgentReport, "members" | "failedElsewhere" | "writtenAtMs" | "restarting">;
 
 /** How long a member that left is shown as absent. There is no desired copy count, so nothing is missing after that. */
 const LEAVE_MS = 600_000;
 
 /** Like {@linkcode servicesOf}, with the absent members and the failed runs. It is the input of `stateOf`. */
 export function clusterServices(gossip: Gossip, only = ""): Services {
-  const found = servicesOf(gossip.members, only);
-  const absent = absentMembers(gossip, only);
+  const members = knownMembers(gossip);
+  const found = servicesOf(members, only);
+  const absent = absentMembers({ ...gossip, members }, only);
   const failedRuns = failedRunsOf(gossip.members);
   return { ...found, ...absent.length > 0 && { absent }, ...failedRuns.length > 0 && { failedRuns } };
 }

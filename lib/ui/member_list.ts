@@ -1,10 +1,11 @@
 /** Keeps the dashboard's member list up to date using agent reports and events. */
 import { repair } from "../base/schema.ts";
+import { knownMembers } from "../report/failed_elsewhere.ts";
 import { type AgentReport, MEMBER, type MemberReport } from "../report/report.ts";
 import type { SourceEvent } from "../http/cluster_source.ts";
 
-export function membersOf({ members }: AgentReport): Map<string, MemberReport> {
-  return new Map(members.map((member) => [member.name, member]));
+export function membersOf(report: AgentReport): Map<string, MemberReport> {
+  return new Map(knownMembers(report).map((member) => [member.name, member]));
 }
 
 /** Applies an event to the member list. The next report fills in the details that the event lacks. */

@@ -35,10 +35,11 @@ export type { NextStart, StartFault } from "../../report/next_start.ts";
 export { type ConfigWarning, MISTAKE_LENGTH_MAX } from "../../report/setup_report.ts";
 
 /**
- * How long to wait for other members to send their software versions before building a report. Late replies are
- * included in the next report.
+ * How long to wait for other members to send their software versions and failed members. Late replies are included in
+ * the next answer. Reports are polled, whereas a list of services is often read only once.
  */
-const VERSIONS_MS = 300;
+const REPORT_WAIT_MS = 300;
+const SERVICES_WAIT_MS = 1_000;
 
 /** The parts of the agent that {@linkcode Inquiries} needs. */
 interface AskedAgent extends AgentParts {
@@ -110,7 +111,7 @@ export class Inquiries {
    * members. Reports are built one at a time.
    */
   async report(): Promise<AgentReport> {
-    await waitAtMost(this.#platform.clock, this.reporter.peers.learnVersions(), VERSIONS_MS);
+    await waitAtMost(this.#platform.clock, this.reporter.peers.catchUp(), REPORT_WAIT_MS);
     return await this.#pacer.run(() => this.reporter.report());
   }
 
@@ -121,6 +122,7 @@ export class Inquiries {
   async services(name: string): Promise<Services> {
     const { findServices } = await import("./find_services.ts");
     const { reporter } = this;
+    await waitAtMost(this.#platform.clock, reporter.peers.catchUp(), SERVICES_WAIT_MS);
     return await findServices(await this.#pacer.run(() => reporter.report()), reporter.peers, name);
   }
 
@@ -157,6 +159,7 @@ export class Inquiries {
 
   async #diagnose(all: boolean, forGuest: boolean): Promise<Diagnosis> {
     void this.#runTrials();
+    void this.reporter.peers.catchUp();
     const { diagnoseAgent } = await import("./agent_diagnosis.ts");
     const agent = this.#agent;
     const diagnosis = await diagnoseAgent(agent, this.#platform, all, forGuest);

@@ -1,9 +1,11 @@
 /** Measures links to other members, and asks their agents for reports. */
 import { setNewest } from "../../base/newest_entries.ts";
+import type { Clock } from "../../base/ports.ts";
 import type { MemberHistory } from "../../report/member_history.ts";
 import type { AgentReport, LinkTest } from "../../report/report.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
+import { PeerFailures } from "./peer_failures.ts";
 import { decodeReport, encodeRequest } from "./report_exchange.ts";
 
 /** Maximum number of links tested per call to {@linkcode Peers.testLinks}. */
@@ -26,12 +28,16 @@ const ROUND_TRIP_MS = 500;
 const ROUND_TRIP_MS_MAX = 800;
 
 export class Peers {
+  readonly failures: PeerFailures;
   readonly #serf: Serf;
   readonly #history: MemberHistory;
   // The latest link test for each member. Beyond RESULTS_MAX entries, the oldest is removed.
   readonly #results = new Map<string, LinkTest>();
+  /** The running call of {@linkcode catchUp}. */
+  #catchingUp: Promise<unknown> | undefined = undefined;
 
-  constructor(serf: Serf, history: MemberHistory) {
+  constructor(serf: Serf, history: MemberHistory, clock: Clock) {
+    this.failures = new PeerFailures(serf, clock);
     this.#serf = serf;
     this.#history = history;
   }
@@ -91,6 +97,7 @@ export class Peers {
     );
     if (report === null) this.#history.askLater(name);
     else this.#history.setVersion(name, report?.version ?? "");
+    if (report) this.failures.onReport(name, report);
     return report ? { ...report, name } : undefined;
   }
 
@@ -106,6 +113,13 @@ export class Peers {
     // Mark the members as asked, so that a concurrent call does not ask them again.
     for (const name of names) this.#history.setVersion(name, "");
     await Promise.all(names.map((name) => this.askFor(name, [])));
+  }
+
+  /** Asks the members for what gossip does not carry: their versions, and the failed members that only they list. */
+  catchUp(): Promise<unknown> {
+    const refresh = () => this.failures.refresh((peer) => this.askFor(peer, []));
+    return this.#catchingUp ??= Promise.all([this.learnVersions(), refresh()])
+      .finally(() => this.#catchingUp = undefined);
   }
 
   /** Returns the name of the agent that answers at this member's advertised address, if any. */

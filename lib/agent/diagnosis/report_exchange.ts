@@ -14,6 +14,8 @@ import { encodeText } from "../../wire/text.ts";
  * maximum message size.
  */
 const FAILING_MAX = 16;
+/** This many failed members take up less than half a message, even if their tags need escaping. */
+const FAILED_KEPT = 8;
 
 /**
  * Encodes a report request.
@@ -62,7 +64,7 @@ function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceChec
 /**
  * Encodes a report. If the result is too large for a message, shrinks the report in two steps:
  *
- * 1. Drop the explanations of health check failures.
+ * 1. Drop the explanations of health check failures, and all but the earliest failed members.
  * 2. Drop the first half of each long list, and repeat until the report fits. This keeps the newest link tests.
  *
  * @returns an empty array if the report still doesn't fit.
@@ -73,6 +75,10 @@ function encodeWithin(report: AgentReport): Uint8Array {
   if (report.serviceChecks?.some(({ explanation }) => explanation !== undefined)) {
     const serviceChecks = report.serviceChecks.map(({ explanation: _, ...check }) => check);
     return encodeWithin({ ...report, serviceChecks });
+  }
+  const { failedMembers = [] } = report;
+  if (failedMembers.length > FAILED_KEPT) {
+    return encodeWithin({ ...report, failedMembers: failedMembers.slice(0, failedMembers.length >> 1) });
   }
   const { members, checks, handlers, pings = [] } = report;
   const half = <T>(list: readonly T[]) => list.slice(Math.ceil(list.length / 2));

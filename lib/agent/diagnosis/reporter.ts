@@ -10,6 +10,7 @@ import type { MemberHistory } from "../../report/member_history.ts";
 import { reasonText } from "../../report/reason_text.ts";
 import {
   type AgentReport,
+  type FailedMember,
   type Join,
   type JoinFault,
   type MemberReport,
@@ -22,7 +23,7 @@ import {
 import type { SETUP_FIELDS } from "../../report/setup_report.ts";
 import type { SlowWrite } from "../../report/slow_write.ts";
 import type { Timings } from "../../memberlist/options.ts";
-import { MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
+import { MEMBER_STATUS_NAMES, MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { Serf } from "../../serf/serf.ts";
@@ -38,6 +39,8 @@ import { RequestedTests } from "./requested_tests.ts";
 
 /** Upper bounds of the buckets in the `pauseMs` histogram, in milliseconds. */
 const PAUSE_LIMITS = [1_000, 5_000, 30_000];
+/** The maximum number of failed members in a report for another agent. */
+const FAILED_MAX = 64;
 
 export type HostReport = Pick<
   AgentReport,
@@ -105,7 +108,7 @@ export class Reporter {
   rejoinFault: () => RejoinFault | undefined = () => undefined;
 
   constructor(sources: ReportSources) {
-    this.peers = new Peers(sources.serf, sources.history);
+    this.peers = new Peers(sources.serf, sources.history, sources.clock);
     this.#requestedTests = new RequestedTests(sources.serf, this.peers, sources.clock);
     this.#pending = new PendingWork(sources.clock);
     this.#sources = sources;
@@ -204,12 +207,30 @@ export class Reporter {
     // Include only members whose links were tested. In a large cluster, reporting on every member would take long
     // enough to delay the agent's replies to pings.
     const tested = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
-    return encodeReport({ ...this.#reportAbout(tested), ...pendingMs !== undefined && { pendingMs } });
+    const failedMembers = this.#failedMembers();
+    return encodeReport({
+      ...this.#reportAbout(tested),
+      ...failedMembers.length > 0 && { failedMembers },
+      ...pendingMs !== undefined && { pendingMs },
+    });
+  }
+
+  /** The earliest failures come first, because a peer is least likely to have seen them. */
+  #failedMembers(): FailedMember[] {
+    return this.#sources.serf.members().filter(({ status }) => status === MemberStatus.failed)
+      .sort((a, b) => a.goneMs - b.goneMs).slice(0, FAILED_MAX).map((member) => {
+        const { name, address, statusAtMs, tags, copies, protocol } = this.#memberReport(member);
+        return { name, address, statusAtMs, tags, ...copies && { copies }, protocol };
+      });
   }
 
   /** Creates a report about all members. */
   report(): AgentReport {
-    return this.#reportAbout(this.#sources.serf.members());
+    const failedElsewhere = this.peers.failures.members;
+    return {
+      ...this.#reportAbout(this.#sources.serf.members()),
+      ...failedElsewhere.length > 0 && { failedElsewhere },
+    };
   }
 
   #reportAbout(members: readonly MemberRecord[]): AgentReport {

@@ -40,9 +40,10 @@ export default defineCommand({
   }, connectToStartingAgent);
 });
 
-/** True if the agent reports that this member is in its snapshot but unreachable. */
+/** True if the agent reports that this member is in its snapshot but unreachable, or that its peers list it. */
 async function isMissing(client: RpcClient, name: string): Promise<boolean> {
   // HashiCorp's agent would close the connection when asked for a report.
   if (isHashicorp(await client.stats())) return false;
-  return (await client.report()).rejoinFault?.members.includes(name) === true;
+  const { rejoinFault, failedElsewhere = [] } = await client.report();
+  return rejoinFault?.members.includes(name) || failedElsewhere.some((member) => member.name === name);
 }

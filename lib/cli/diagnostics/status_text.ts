@@ -1,6 +1,7 @@
 /** Formats the output of `serf status`. */
 import { printableLine } from "../../base/printable.ts";
 import { encryptionOf, type EncryptionState } from "../../report/encryption.ts";
+import { knownMembers } from "../../report/failed_elsewhere.ts";
 import { ownStateOf } from "../../doctor/own_state.ts";
 import type { AgentReport, MemberReport } from "../../report/report.ts";
 import { LEVELS, stateIn } from "../../report/service_state.ts";
@@ -103,7 +104,7 @@ export function statusTable(
   width: number,
   paint: Paint,
 ): { head: string; members: readonly (readonly string[])[] } {
-  const members = sortByTrouble(report.members, report.writtenAtMs);
+  const members = sortByTrouble(knownMembers(report), report.writtenAtMs);
   const versionCount = [...versionsOf(report).keys()].filter((version) => version !== "").length;
   const columns = COLUMNS.filter(({ title }) => title !== "VERSION" || versionCount > 1);
   const widths = widthsOf(columns, members, report.writtenAtMs, width);
@@ -163,7 +164,7 @@ function widthsOf(
 /** Describes the cluster in a few words. */
 export function summaryOf(report: AgentReport): string {
   const { problems } = stateIn(report);
-  const { members } = report;
+  const members = knownMembers(report);
   const count = (status: string) => members.filter((member) => member.status === status).length;
   const statuses = ["failed", "leaving", "alive", "left"].filter((status) => count(status) > 0)
     .map((status) => `${count(status)} ${status}`);

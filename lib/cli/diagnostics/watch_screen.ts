@@ -4,6 +4,7 @@
  */
 import type { Finding } from "../../doctor/finding.ts";
 import { groupAlike } from "../../doctor/finding_groups.ts";
+import { knownMembers } from "../../report/failed_elsewhere.ts";
 import { filterMembers } from "../../report/member_filter.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { listNames } from "../../base/human_text.ts";
@@ -121,8 +122,12 @@ export class WatchScreen {
   #tableOf(report: AgentReport, columns: number, isOld: boolean, paint: Paint): Table {
     const from = [report, columns, isOld, this.#filter];
     if (this.#table === undefined || from.some((each, i) => each !== this.#table!.from[i])) {
-      const members = filterMembers(report.members, this.#filter, "");
-      const { head, members: rows } = statusTable({ ...report, members }, columns, paint);
+      const members = filterMembers(knownMembers(report), this.#filter, "");
+      const { head, members: rows } = statusTable(
+        { ...report, members, failedElsewhere: [] },
+        columns,
+        paint,
+      );
       const lines = rows.flatMap((own, index) => own.map((text) => ({ text, index })));
       this.#table = { from, head, lines, count: members.length };
     }

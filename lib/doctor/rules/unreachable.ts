@@ -2,7 +2,7 @@
 import { blaming, type Conclusion } from "../conclusion.ts";
 import { advise, removalAdvice, terminationAdvice } from "../advice.ts";
 import type { Finding } from "../finding.ts";
-import type { AgentReport } from "../../report/report.ts";
+import type { AgentReport, MemberReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { isConnectionRefused, isUnanswered } from "../../base/error_kinds.ts";
 import { durationText, listNames, portOf } from "../../base/human_text.ts";
@@ -170,7 +170,24 @@ function statusEvidence(facts: ReportIndex, name: string): string[] {
 
 /** Reports the members that an agent lists as failed. Used when the diagnosis cannot run tests to find the cause. */
 export function failedMembers({ members }: AgentReport): Finding[] {
-  return members.filter(({ status }) => status === "failed").map(({ name, address }) => ({
+  return members.filter(({ status }) => status === "failed").map(failedMember);
+}
+
+/** Reports the failed members that only other agents list. Their doctors can test the links to find the cause. */
+export function failedElsewhere({ failedElsewhere = [], writtenAtMs }: AgentReport): Finding[] {
+  return failedElsewhere.map((member) => ({
+    ...failedMember(member),
+    evidence: [
+      `${member.reason}.`,
+      `It failed ${
+        durationText(writtenAtMs - member.statusAtMs)
+      } ago. For the cause, run 'serf doctor' on the member that lists it.`,
+    ],
+  }));
+}
+
+function failedMember({ name, address }: MemberReport): Finding {
+  return {
     code: "member-failed",
     severity: "error",
     text: `${name} (${address}) has failed: it is not answering pings.`,
@@ -178,5 +195,5 @@ export function failedMembers({ members }: AgentReport): Finding[] {
     advice: advise`Check that its agent is running, and that UDP and TCP port ${portOf(address)} are open. ` +
       removalAdvice(name, "it"),
     members: [name],
-  }));
+  };
 }

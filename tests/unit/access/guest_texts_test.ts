@@ -27,7 +27,11 @@ const HARMLESS: Readonly<Record<string, string>> = {
     undeployedServices.service undeployedServices.name awaitedFiles.name advertisedBridge advertisedName
     installations.name installations.services installations.failure.version keptSets.name keptSets.version
     keptSets.files unremovedCopies.path silentNames.name lastReload.keys handlers.event handlers.failedEvent
-    handlers.unresolved.event`,
+    handlers.unresolved.event rescuedFiles failedElsewhere.name failedElsewhere.address failedElsewhere.seenFrom
+    failedElsewhere.reason failedElsewhere.tags failedElsewhere.copies.service failedElsewhere.copies.value
+    failedElsewhere.failedRuns failedElsewhere.version failedElsewhere.accusers.name failedElsewhere.tcpError
+    failedMembers.name failedMembers.address failedMembers.tags failedMembers.copies.service
+    failedMembers.copies.value`,
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
     links.address links.tcpError links.udpError unchecked notes drained remarks.text remarks.members
     version findings.deployment services`,
