@@ -150,7 +150,7 @@ Deno.test("init -dir never writes a port that is in use", async () => {
   const join = host.join(secretOf("10.0.0.1:7946"));
   await host.refuses(["-dir=/d", join], /^Port 7946 is already in use .* -port, or stop that program\n$/);
   await host.refuses(["-dir=/e", join, "-port=8000"], /^The RPC address 127\.0\.0\.1:7373 is already in use/);
-  match(await host.init("-dir=/d", join, "-port=8000"), /SERF_RPC_ADDR=127\.0\.0\.1:2\d{4} /);
+  match(await host.init("-dir=/d", join, "-port=8000"), /SERF_RPC_ADDR=127\.0\.0\.1:2\d{4}$/m);
 });
 
 Deno.test("init refuses a port that another cluster on the host uses for gossip or RPC", async () => {
