@@ -146,11 +146,13 @@ function newsTest(
   /** The last incident of each member, and its last address. */
   const lasts = new Map<string, Incident>();
   const addresses = new Map<string, string>();
+  /** The members that have failed or left. Their next member list shows a cluster that already existed. */
+  const veterans = new Set<string>();
   // If an initial member list includes a member that sent no history, the cluster may predate everything that the
   // witnesses remember.
   const isFounding = ({ about, atMs }: Incident, group: Group) =>
     starts.get(about)?.some((start) => Math.abs(start.atMs - atMs) <= SPREAD_MS) === true &&
-    group.every(({ firstList }) => firstList!.every((name) => names.has(name)));
+    group.every(({ by, firstList }) => !veterans.has(by) && firstList!.every((name) => names.has(name)));
   return (incident, group) => {
     const { kind, about, detail } = incident;
     if (kind === "conflict") return true;
@@ -163,6 +165,7 @@ function newsTest(
       : group.some(({ isFresh }) => !isFresh) ||
         isCertain(incident) && (kind === "moved" || last?.kind !== kind);
     if (isNews) lasts.set(about, incident);
+    if (isNews && (kind === "failed" || kind === "left")) veterans.add(about);
     if (isNews && isAlive(kind) && detail !== "" && isCertain(incident)) addresses.set(about, detail);
     return isNews;
   };

@@ -133,14 +133,20 @@ function groupRestarts(restarts: readonly Restart[]): Restart[][] {
   const looping = new Set(loops.flat());
   const rounds: Restart[][] = [];
   for (const restart of restarts.filter((restart) => !looping.has(restart))) {
-    const round = rounds.at(-1) ?? [];
-    const isNext = restart.atMs - (round.at(-1)?.lastMs ?? -Infinity) <= BREAK_MS &&
+    const round = rounds.findLast(([first]) => mayBeCrash(first!) === mayBeCrash(restart)) ?? [];
+    const gapMsMax = mayBeCrash(restart) ? AWAY_MS_MAX.unknown : BREAK_MS;
+    const isNext = restart.atMs - (round.at(-1)?.lastMs ?? -Infinity) <= gapMsMax &&
       round.every(({ name }) => name !== restart.name);
     if (isNext) round.push(restart);
     else rounds.push([restart]);
   }
   const single = rounds.filter((round) => round.length === 1).flat();
   return [...loops, ...rounds.filter((round) => round.length > 1), ...seriesOf(single, ({ name }) => name)];
+}
+
+/** True if nothing shows that the agent was stopped on purpose. Only a quick succession of those suggests a plan. */
+function mayBeCrash({ end, incidents }: Restart): boolean {
+  return end === "unknown" && !incidents.some(({ kind }) => kind === "left");
 }
 
 function tellCrashes(group: readonly Restart[], timeText: TimeText): Sentence {

@@ -110,3 +110,26 @@ Deno.test("history: restarts during the setup of new hosts are not reported as a
     "12: d joined the cluster.",
   ]);
 });
+
+Deno.test("history: a possible crash is not taken for a part of a rolling restart", () => {
+  // Agents without a history file remember only their last start.
+  const tellBoth = (first: Entry[], minute: number) => {
+    const seen = [...first, ...lost(["d"], minute * MINUTE, minute * MINUTE + 20 * SECOND)];
+    const since = (ms: number) => [at(ms + 19 * SECOND, "started")];
+    return tell(
+      witness("a", seen),
+      witness("b", seen),
+      witness("c", since(MINUTE)),
+      witness("d", since(minute * MINUTE)),
+    )
+      .filter((line) => /one at a time|d failed/.test(line)).map((line) =>
+        line.replace(/(failed|time).*/, "$1")
+      );
+  };
+  const left = [at(MINUTE, "left", "c"), at(MINUTE + 20 * SECOND, "joined", "c")];
+  const failed = lost(["c"], MINUTE, MINUTE + 20 * SECOND);
+  deepEqual(tellBoth(left, 9), ["9: d failed"]);
+  deepEqual(tellBoth(left, 2), ["2: d failed"]);
+  deepEqual(tellBoth(failed, 9), ["9: d failed"]);
+  deepEqual(tellBoth(failed, 2), ["1: The agents on c and d restarted one at a time"]);
+});
