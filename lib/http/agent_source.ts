@@ -26,6 +26,9 @@ import type {
   SourceEvent,
 } from "./cluster_source.ts";
 import { readinessOf } from "./readiness.ts";
+import { previewRollback } from "../agent/diagnosis/rollback_preview.ts";
+import type { RollbackPreview } from "../report/deployments.ts";
+import type { RolloutView } from "../deploy/model/progress.ts";
 import type { Deployed } from "../deploy/model/inventory.ts";
 
 /** The part of the agent that the HTTP server uses. */
@@ -65,6 +68,14 @@ export class AgentSource implements ClusterSource {
 
   async deployed(name: string, withHistory: boolean): Promise<Deployed> {
     return await (await this.#agent.deployments.survey()).deployed(name, withHistory);
+  }
+
+  async rollout(leader: string, id: number, known: number): Promise<RolloutView> {
+    return await (await this.#agent.deployments.survey()).watch(leader, id, known);
+  }
+
+  previewRollback(name: string): Promise<RollbackPreview> {
+    return previewRollback(this.#agent.deployments, name);
   }
 
   get retained(): ClusterSource["retained"] {

@@ -6,6 +6,8 @@
  */
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
+import type { RollbackPreview } from "../report/deployments.ts";
+import type { RolloutView } from "../deploy/model/progress.ts";
 import type { Deployed } from "../deploy/model/inventory.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
@@ -108,6 +110,10 @@ export interface ClusterSource {
   sendEvent(event: NewEvent): Promise<void>;
   /** @param name "" for all. */
   deployed(name: string, withHistory: boolean): Promise<Deployed>;
+  /** @param known the number of results to leave out. The reply may not have room for all the others. */
+  rollout(leader: string, id: number, known: number): Promise<RolloutView>;
+  /** Finds out what `serf rollback NAME` would do, without changing anything. */
+  previewRollback(name: string): Promise<RollbackPreview>;
   readonly retained: {
     list(): readonly RetainedValue[] | Promise<readonly RetainedValue[]>;
     send(name: string, payload: Uint8Array): Promise<void>;

@@ -1,12 +1,20 @@
 /** HTTP API routes for deployments and retained values. */
-import { objectOf, type Of, TEXT } from "../base/schema.ts";
+import { ROLLBACK_PREVIEW } from "../report/deployments.ts";
+import { listOf, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { DEPLOYED } from "../deploy/model/inventory.ts";
+import { HOST_RESULT, type HostResult } from "../deploy/model/progress.ts";
 import { RETAINED } from "../retained/listing.ts";
+import type { ClusterSource } from "./cluster_source.ts";
 import { HttpError } from "./http_error.ts";
+import { single } from "./parameters.ts";
 import { BASE64, decodePayload, orRefuse } from "./payloads.ts";
 import { jsonResponse, type Route } from "./route.ts";
 
 const VALUE = objectOf({ name: TEXT, payload: BASE64 }, ["payload"]);
+/** As many as a rollout lists in /v1/deployed. */
+const FAILURES_MAX = 24;
+/** A leader sends up to 24 results at a time. */
+const PAGES_MAX = 256;
 
 export const DEPLOY_ROUTES: readonly Route[] = [
   {
@@ -22,6 +30,33 @@ export const DEPLOY_ROUTES: readonly Route[] = [
     schema: DEPLOYED,
     answer: async ({ context, query }) =>
       jsonResponse(await context.source.deployed(query.get("name") ?? "", query.get("history") === "true")),
+  },
+  {
+    method: "GET",
+    path: "/v1/failed-hosts",
+    command: "rollout-watch",
+    summary: `The first ${FAILURES_MAX} hosts that failed in a rollout, with their output.`,
+    parameters: {
+      leader: "The rollout's 'from' in /v1/deployed.",
+      id: "The rollout's 'id' in /v1/deployed.",
+    },
+    schema: objectOf({ results: listOf(HOST_RESULT) }),
+    async answer({ context, query }) {
+      const [leader, id] = [single(query, "leader"), single(query, "id") ?? ""];
+      if (!leader || !/^\d{1,16}$/.test(id)) {
+        throw new HttpError(400, "Set the 'leader' and 'id' parameters to a rollout's 'from' and 'id'.");
+      }
+      return jsonResponse({ results: await failedHosts(context.source, leader, Number(id)) });
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/rollback-preview/{name}",
+    command: "deployed",
+    summary: "Whether `serf rollback NAME` would work. Changes nothing. The agent queries all members.",
+    parameters: { name: "The name of the event." },
+    schema: ROLLBACK_PREVIEW,
+    answer: async ({ context, path }) => jsonResponse(await context.previewRollback(path["name"]!)),
   },
   {
     method: "GET",
@@ -60,3 +95,14 @@ export const DEPLOY_ROUTES: readonly Route[] = [
     },
   },
 ];
+
+async function failedHosts(source: ClusterSource, leader: string, id: number): Promise<HostResult[]> {
+  const failed: HostResult[] = [];
+  for (let [page, known] = [0, 0]; page < PAGES_MAX && failed.length < FAILURES_MAX; page++) {
+    const { results, end } = await source.rollout(leader, id, known);
+    failed.push(...results.filter(({ status }) => status !== "ok"));
+    known += results.length;
+    if (results.length === 0 || end !== undefined) break;
+  }
+  return failed.slice(0, FAILURES_MAX);
+}

@@ -31,6 +31,8 @@ import { ServerSentEvents } from "./server_sent_events.ts";
 const TIMEOUT_MS = 30_000;
 /** How long the server caches a diagnosis, history or key list. Refreshing one requires requests to other members. */
 const SHARED_MS = 10_000;
+/** The maximum number of concurrent previews of a rollback. Each one queries every member. */
+const PREVIEWS_MAX = 8;
 /**
  * The maximum total size of unread responses, in bytes. Above this limit, the server disconnects the clients with the
  * oldest unread responses.
@@ -104,6 +106,7 @@ export class HttpServer {
       source,
       diagnose: sharedDiagnosis(clock, source, false),
       history: sharedHistory(clock, source),
+      previewRollback: sharedPreviews(source),
       keys: shared(clock, () => source.keys()),
       metrics: async () => {
         const isReady = await source.readiness() === "";
@@ -254,5 +257,18 @@ function sharedHistory(
     if (wanted !== last) find = shared(clock, () => source.history(period));
     last = wanted;
     return find();
+  };
+}
+
+function sharedPreviews(source: Pick<ClusterSource, "previewRollback">): ApiContext["previewRollback"] {
+  const running = new Map<string, ReturnType<ApiContext["previewRollback"]>>();
+  return (name) => {
+    if (!running.has(name)) {
+      if (running.size >= PREVIEWS_MAX) {
+        throw new HttpError(503, "Too many rollbacks are being checked. Try again.");
+      }
+      running.set(name, source.previewRollback(name).finally(() => running.delete(name)));
+    }
+    return running.get(name)!;
   };
 }

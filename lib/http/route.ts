@@ -1,4 +1,5 @@
 /** Defines the `Route` type for the HTTP API, with helpers for matching requests and building responses. */
+import type { RollbackPreview } from "../report/deployments.ts";
 import type { Schema } from "../base/schema.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
@@ -23,6 +24,8 @@ export interface ApiContext {
    * @throws {HttpError} 400.
    */
   history(query: URLSearchParams): Promise<ClusterHistory>;
+  /** Concurrent requests for one name share a result. @throws {HttpError} 503. */
+  previewRollback(name: string): Promise<RollbackPreview>;
   /** @returns the previous list of keys if it is recent, else a new one. */
   keys(): Promise<KeyUse>;
   /** @returns all metrics in the Prometheus text format. */

@@ -1,6 +1,6 @@
 /** The deployment section of an agent's report. */
 import { FAILURE } from "../base/guest_view.ts";
-import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { shellCommand } from "../base/shell_command.ts";
 import { INSTALLATION, KEPT_SET } from "./installations.ts";
 
@@ -77,6 +77,16 @@ export const DEPLOYMENT_FIELDS = {
 export type DeploymentReport = {
   readonly [Key in keyof typeof DEPLOYMENT_FIELDS]?: Of<typeof DEPLOYMENT_FIELDS[Key]>;
 };
+
+/** What `serf rollback NAME` would do. */
+export const ROLLBACK_PREVIEW = objectOf({
+  outcome: described(
+    oneOf("possible", "needless", "refused", "unknown"),
+    "'needless' if no host would change. 'unknown' if `serf ui` lacks the `write` role.",
+  ),
+  refusal: described(TEXT, "Why the command would refuse, and how to continue."),
+}, ["refusal"]);
+export type RollbackPreview = Of<typeof ROLLBACK_PREVIEW>;
 
 /**
  * Builds the rollback command to suggest to the user.

@@ -6,7 +6,7 @@ import type { Address } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { Schema } from "../../base/schema.ts";
 import { type Outsider, separateClusters } from "../../doctor/rules/separate_clusters.ts";
-import type { Diagnosis } from "../../doctor/finding.ts";
+import type { Diagnosis, Finding } from "../../doctor/finding.ts";
 import type { GossipTransport, Platform } from "../../platform/platform.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
@@ -16,7 +16,9 @@ import { resolveJoinAddress } from "../resolver.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { reportFrom } from "./peers.ts";
 import { encodeRequest } from "./report_exchange.ts";
-import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
+import { type DiagnosingAgent, LIMIT_MS, runDiagnosis } from "./run_diagnosis.ts";
+import { withoutRefusedRollbacks } from "./rollback_preview.ts";
+import { hasLeft } from "../../peers/roster.ts";
 import { guestView } from "../../base/guest_view.ts";
 import type { Deployments } from "../../deploy/deployments.ts";
 import { surveyedDeployments } from "./surveyed_deployments.ts";
@@ -47,7 +49,7 @@ export interface AgentParts {
   readonly config: AgentConfig;
   readonly serf: Serf;
   readonly transport: GossipTransport;
-  readonly deployments: Pick<Deployments, "report" | "inspectDisk" | "survey" | "files">;
+  readonly deployments: Pick<Deployments, "report" | "inspectDisk" | "survey" | "files" | "planRollback">;
   readonly reporter: DiagnosingAgent & { readonly refusals: readonly Refusal[] };
 }
 
@@ -58,6 +60,7 @@ export async function diagnoseAgent(
   all: boolean,
   forGuest: boolean,
 ): Promise<Diagnosis> {
+  const beganMs = platform.clock.nowMs();
   const view = <T>(schema: Schema<T>, value: T) => forGuest ? guestView(schema, value) : value;
   const survey = agent.deployments.survey().then(async (survey) => {
     const deployed = view(DEPLOYED, await survey.deployed("", false));
@@ -72,14 +75,17 @@ export async function diagnoseAgent(
     survey,
     surveyed,
   ]);
-  return {
-    ...diagnosis,
-    findings: [
-      ...diagnosis.findings,
-      ...separateClusters(agent.config.nodeName, outsiders, joinOptionsOf(agent.config)),
-      ...versionsDiffer(deployed, diagnosis.findings, defaultFiles),
-    ],
-  };
+  let findings: readonly Finding[] = [
+    ...diagnosis.findings,
+    ...separateClusters(agent.config.nodeName, outsiders, joinOptionsOf(agent.config)),
+    ...versionsDiffer(deployed, diagnosis.findings, defaultFiles, (name) => hasLeft(agent.serf.member(name))),
+  ];
+  const names = deployed.deployments.map(({ name }) => name);
+  const checking = withoutRefusedRollbacks(findings, names, agent.deployments).then((checked) =>
+    findings = checked
+  );
+  await waitAtMost(platform.clock, checking, Math.max(0, beganMs + LIMIT_MS - platform.clock.nowMs()));
+  return { ...diagnosis, findings };
 }
 
 function joinOptionsOf({ retryJoin, startJoin, joinCommand }: AgentParts["config"]): string {

@@ -14,7 +14,7 @@ import { type DiagnosingAgent, FactCollector, type Ports } from "./fact_collecto
 export type { DiagnosingAgent };
 
 /** The time limit for a diagnosis. The `serf doctor` command times out half a second after this limit. */
-const LIMIT_MS = 9_000;
+export const LIMIT_MS = 9_000;
 
 /**
  * Looks for problems in the cluster. Selects a sample of members and tests the network links between them.

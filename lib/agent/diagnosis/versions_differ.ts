@@ -18,20 +18,30 @@ const EVIDENCE_MAX = 8;
  * canaries.
  * @param findings the results of earlier rules. Used to skip mismatches that are already explained, for example by a
  *   failed handler or a bad release.
+ * @param hasLeft true for a member that has left or is unknown.
  */
 export function versionsDiffer(
-  { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
+  { deployments, rollouts, silent }: Pick<Deployed, "deployments" | "rollouts" | "silent">,
   findings: readonly Finding[],
   defaultFiles: DefaultFiles,
+  hasLeft = (_member: string) => false,
 ): Finding[] {
+  // Only its leader records how a rollout ended. One that has failed or lost its records was probably interrupted,
+  // but a CI runner leaves after each canary.
+  const hasLostLeader = ({ lastRelease: release, runs }: Deployment) =>
+    release !== undefined && release.end === undefined &&
+    (release.isSelection === false || !hasLeft(release.from)) &&
+    !silent.includes(release.from) &&
+    runs.some((run) => run.way === "rollout" && isCompatible(identityOf(run), identityOf(release)));
   const isRolledOut = (deployment: Deployment) =>
     rollouts.some(({ name, end, ageMs }) =>
-      name === deployment.name && (end === undefined || ageMs < CANARY_MS && mayBeCanary(deployment))
+      name === deployment.name &&
+      (end === undefined || ageMs < CANARY_MS && mayBeCanary(deployment, hasLostLeader(deployment)))
     );
   const explained = new Set(findings.map(({ deployment }) => deployment));
   return deployments.filter(({ name }) => !explained.has(name)).flatMap((deployment) =>
     unfinishedRollback(deployment, rollouts) ??
-      (isRolledOut(deployment) ? [] : findingOf(deployment, defaultFiles))
+      (isRolledOut(deployment) ? [] : findingOf(deployment, defaultFiles, hasLostLeader(deployment)))
   ).slice(0, FINDINGS_MAX);
 }
 
@@ -67,15 +77,16 @@ function unfinishedRollback(
  * True if a version mismatch could be intentional, as in a canary deployment. False if the last rollout was
  * interrupted, or was a cluster-wide rollout that has already ended.
  */
-function mayBeCanary({ lastRelease, runs }: Deployment): boolean {
+function mayBeCanary({ lastRelease, runs }: Deployment, hasLostLeader: boolean): boolean {
   if (lastRelease === undefined || lastRelease.isTakenBack) return true;
   // The mismatch may disappear once all hosts finish deploying.
   if (runs.some(({ state }) => state !== "ok" && state !== "failed")) return true;
-  return lastRelease.end !== "cut" && (lastRelease.end === undefined || lastRelease.isSelection !== false);
+  return lastRelease.end !== "cut" && !hasLostLeader &&
+    (lastRelease.end === undefined || lastRelease.isSelection !== false);
 }
 
 /** Builds the finding for one deployment, ignoring hosts whose version is unknown. */
-function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[] {
+function findingOf(deployment: Deployment, defaultFiles: DefaultFiles, hasLostLeader: boolean): Finding[] {
   const { name, runs, catchingUp, retained, lastRelease } = deployment;
   const counted = new Set(catchingUp);
   const groups = runs.map((group) => ({
@@ -92,7 +103,9 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
   if (newest === undefined || others.length === 0) return [];
   // A version mismatch is normal shortly after a canary deployment. It is also normal shortly after a rollout with
   // `-retain`, while the remaining hosts catch up.
-  if (newest.ageMs < CANARY_MS && (mayBeCanary(deployment) || lastRelease?.isRetained)) return [];
+  if (newest.ageMs < CANARY_MS && (mayBeCanary(deployment, hasLostLeader) || lastRelease?.isRetained)) {
+    return [];
+  }
   const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
     others[0]!;
   const flags = ["-skip-current", ...retained ? ["-retain"] : []];
@@ -112,7 +125,7 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
       listNames(versions)
     }.`,
     evidence: [
-      ...releaseEvidence(deployment, isNewHost),
+      ...releaseEvidence(deployment, isNewHost, hasLostLeader),
       ...groups.map(({ version, state, members, ageMs, isRetained }) =>
         `'${version}' ${state === "failed" ? "failed" : "was started"} on ${listNames(members)} ${
           durationText(ageMs)
@@ -125,10 +138,15 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
   }];
 }
 
-function releaseEvidence({ lastRelease }: Deployment, isNewHost: boolean): string[] {
+function releaseEvidence({ lastRelease }: Deployment, isNewHost: boolean, hasLostLeader: boolean): string[] {
   if (lastRelease?.end === "cut") {
     return [
       `The rollout of '${lastRelease.version}' was interrupted when its leader ${lastRelease.from} restarted, and will not resume.`,
+    ];
+  }
+  if (hasLostLeader && !isNewHost) {
+    return [
+      `The leader ${lastRelease!.from} cannot say whether the rollout of '${lastRelease!.version}' finished.`,
     ];
   }
   return isNewHost

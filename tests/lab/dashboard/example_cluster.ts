@@ -6,6 +6,7 @@ import type { AgentReport, MemberReport } from "../../../lib/report/report.ts";
 import type { ClusterSource, MemberCoordinate, SourceEvent } from "../../../lib/http/cluster_source.ts";
 import { type ServiceCopy, tagsOf } from "../../../lib/base/service_copy.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
+import type { RolloutView } from "../../../lib/deploy/model/progress.ts";
 import type { Deployed } from "../../../lib/deploy/model/inventory.ts";
 import { RELEASE } from "../../../lib/version.ts";
 
@@ -204,6 +205,8 @@ export class ExampleSource implements ClusterSource {
   };
   deployed = (): Promise<Deployed> =>
     Promise.resolve({ deployments: [], rollouts: [], down: [], silent: [], older: [], cut: [] });
+  rollout = (): Promise<RolloutView> => Promise.reject(new Error("The rollout's leader has restarted"));
+  previewRollback = () => Promise.resolve({ outcome: "possible" } as const);
   retained = { list: () => [], send: () => Promise.resolve(), delete: () => Promise.resolve(false) };
   sendEvent = () => Promise.resolve();
   sendQuery = () => Promise.resolve(() => {});

@@ -79,6 +79,8 @@ export class FakeSource implements ClusterSource {
     return Promise.resolve(servicesOf(this.current.members, name));
   }
 
+  readonly rollout = () => Promise.resolve({ results: [] });
+  readonly previewRollback = () => Promise.resolve({ outcome: "possible" });
   readonly deployed = () => Promise.resolve(NOTHING_DEPLOYED);
   readonly retained = new FakeRetained();
 

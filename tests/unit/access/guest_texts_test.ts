@@ -35,6 +35,8 @@ const HARMLESS: Readonly<Record<string, string>> = {
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
     links.address links.tcpError links.udpError unchecked notes drained remarks.text remarks.members
     version findings.deployment services`,
+  "/v1/failed-hosts": "results.member",
+  "/v1/rollback-preview/{name}": "refusal",
   "history": `witnesses.name silent incidents.about incidents.reason incidents.seenBy splits.sides`,
   "services": `services.name services.copies.member services.copies.address services.copies.value
     unreported absent.member absent.services failedRuns.name failedRuns.members`,

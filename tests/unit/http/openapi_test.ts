@@ -25,9 +25,9 @@ Deno.test("every JSON answer matches its schema in the OpenAPI document", async 
     const routes = ROUTES.filter(({ method, schema }) =>
       method === "GET" && (schema?.properties ?? schema?.items) !== undefined
     );
-    equal(routes.length, 12);
+    equal(routes.length, 14);
     for (const { path, schema } of routes) {
-      const query = path === "/v1/targets" ? "port=1" : "";
+      const query = path === "/v1/targets" ? "port=1" : path === "/v1/failed-hosts" ? "leader=a&id=1" : "";
       const name = path.includes("services") ? "role" : "a";
       const answer = await (await fetch(`${url}${path.replace("{name}", name)}?${query}`)).json();
       equal(faultOf(schema!, answer, path), undefined);
