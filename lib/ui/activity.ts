@@ -37,6 +37,10 @@ export interface Activity {
   readonly payload: string;
   /** True for user events that the page knows only from the agents' history, which keeps just names and counts. */
   readonly isRemembered?: true;
+  /** True for a user event that the agent received while it was catching up. It may have been sent much earlier. */
+  readonly mayBeLate?: true;
+  /** The members that a sentence is about. */
+  readonly subjects?: readonly string[];
 }
 
 /** The maximum number of entries that the page keeps. */

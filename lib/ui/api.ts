@@ -33,10 +33,7 @@ export async function get<T>(path: string, signal: AbortSignal | null = null): P
   return await (await request(path, signal)).json();
 }
 
-/**
- * Opens the cluster's event stream. Throws the same errors as {@linkcode get}.
- * @param onHeard see {@linkcode readEvents}.
- */
+/** Opens the cluster's event stream. Throws the same errors as {@linkcode get}. @param onHeard see {@linkcode readEvents}. */
 export async function eventStream(
   signal: AbortSignal,
   onHeard: () => void,
@@ -45,10 +42,18 @@ export async function eventStream(
 }
 
 async function request(path: string, signal: AbortSignal | null = null): Promise<Response> {
-  const token = sessionStorage.getItem(TOKEN);
-  const headers: Record<string, string> = token ? { authorization: `Bearer ${token}` } : {};
-  const response = await fetch(`../v1/${path}`, { headers, signal, cache: "no-store" });
+  const response = await fetch(`../v1/${path}`, { headers: tokenHeaders(), signal, cache: "no-store" });
   if (response.ok) return response;
   const { error } = await response.json().catch(() => ({})) as { error?: string };
   throw new RequestError(error ?? `the agent answered with status ${response.status}`, response.status);
+}
+
+/** @throws {RequestError} if a header cannot hold the token, as with curly quotes from a document. */
+function tokenHeaders(): Headers {
+  const token = sessionStorage.getItem(TOKEN);
+  try {
+    return new Headers(token ? { authorization: `Bearer ${token}` } : {});
+  } catch {
+    throw new RequestError("Invalid token.", 401);
+  }
 }

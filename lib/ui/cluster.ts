@@ -3,13 +3,12 @@
  * dashboard also polls the agent for full reports.
  */
 import type { Diagnosis, Finding } from "../doctor/finding.ts";
-import type { ClusterHistory } from "../history/schema.ts";
 import type { AgentReport, MemberReport } from "../report/report.ts";
 import type { MemberCoordinate, SourceEvent } from "../http/cluster_source.ts";
-import { type Announced, changeText } from "./member_change.ts";
-import { type Activity, activityOf, rememberedActivities, updatesOf, withReceived } from "./activity.ts";
+import type { Activity } from "./activity.ts";
+import { untilSilent } from "./agent_watch.ts";
 import { applyChange, keysOf, membersOf } from "./member_list.ts";
-import { withHistory } from "./told_history.ts";
+import { TimelineFeed } from "./timeline_feed.ts";
 import { eventStream, get, hasToken, RequestError, setToken } from "./api.ts";
 
 /** The connection to the agent. `locked`: the agent requires a token. */
@@ -28,6 +27,8 @@ export interface ClusterState {
   readonly coordinates: readonly MemberCoordinate[];
   /** The newest activity comes first. */
   readonly activities: readonly Activity[];
+  /** See {@linkcode TimelineFeed.isPartial}. */
+  readonly isHistoryPartial: boolean;
   readonly diagnosis: Diagnosis | undefined;
   readonly isChecking: boolean;
   readonly checkError: string;
@@ -42,6 +43,7 @@ export const INITIAL: ClusterState = {
   members: new Map(),
   coordinates: [],
   activities: [],
+  isHistoryPartial: false,
   diagnosis: undefined,
   isChecking: false,
   checkError: "",
@@ -63,8 +65,6 @@ const SETTLE_MS_PER_MEMBER = 5;
  * joined, failed, left or was reaped. The same delay applies after a member loses or gains a tag.
  */
 const FINDINGS_MS = 10_000;
-/** The polling interval for the history. Each request makes the agent contact 15 other agents. */
-const HISTORY_MS = 300_000;
 /**
  * How many updated members the page reloads at once, and the largest cluster in which it does so. Each reload makes the
  * agent build a report.
@@ -72,7 +72,7 @@ const HISTORY_MS = 300_000;
 const RELOADS_MAX = 4;
 const RELOADS_CLUSTER_MAX = 100;
 const RETRY_MS = 2000;
-/** The agent sends something every 15 s, so a silence this long means that the agent or its host is gone. */
+/** The server sends something every 15 s, so a silence this long means that the event stream is broken. */
 const SILENCE_MS = 35_000;
 
 /** Keeps the state of the page up to date. */
@@ -80,7 +80,7 @@ export class ClusterFeed {
   state: ClusterState = INITIAL;
   readonly #onChange: (state: ClusterState) => void;
   #events: SourceEvent[] = []; // At most the events of BATCH_MS.
-  #activityId = 0;
+  readonly #timeline = new TimelineFeed(() => this.#showTimeline());
   #batchTimer: ReturnType<typeof setTimeout> | undefined = undefined;
   #refreshTimer: ReturnType<typeof setTimeout> | undefined = undefined;
   #refreshAtMs = 0;
@@ -88,13 +88,11 @@ export class ClusterFeed {
   #changedAtMs = 0;
   /** When something last arrived from the agent, by the clock of the browser. */
   #heardAtMs = 0;
-  /** When the last report arrived, by the same clock. */
-  #reportAtMs = 0;
-  #historyAtMs = 0;
+  /** How far the agent's clock is ahead of the browser's, at least. */
+  #agentAheadMs = 0;
   #isReloading = false;
   #troubles = "";
-  /** Each member's tags and address according to the events. A report can be newer, because events are coalesced. */
-  #announced = new Map<string, Announced>();
+  #deployed: string | undefined = undefined;
   /** Ends the connection that {@linkcode #followOnce} uses. */
   #connection = new AbortController();
 
@@ -128,20 +126,23 @@ export class ClusterFeed {
     const giveUp = () => connection.abort();
     let timer = setTimeout(giveUp, SILENCE_MS);
     const onHeard = () => {
-      this.#heardAtMs = Date.now();
       clearTimeout(timer);
       timer = setTimeout(giveUp, SILENCE_MS);
     };
+    const ended = AbortSignal.any([signal, connection.signal]);
+    void untilSilent(ended, () => this.#heardAtMs = Date.now()).then(giveUp);
     try {
-      const events = await eventStream(AbortSignal.any([signal, connection.signal]), onHeard);
+      const events = await eventStream(ended, onHeard);
       // Request the report after the event stream has begun, so that no change is missed.
       await this.#load();
-      this.#announced = new Map(this.state.members);
+      this.#timeline.onConnected(this.state.self!, ended);
+      this.#showTimeline();
       void this.check();
-      void this.#loadHistory(); // Also covers the time when the page was disconnected.
       for await (const { data } of events) this.#onEvent(JSON.parse(data));
     } finally {
       clearTimeout(timer);
+      // A browser allows only a few connections, so requests to a hung agent must not pile up.
+      giveUp();
     }
   }
 
@@ -160,19 +161,22 @@ export class ClusterFeed {
 
   /** Requests a diagnosis of the cluster from the agent. */
   async check(): Promise<void> {
-    if (this.state.isChecking) return;
+    if (this.state.isChecking || this.state.link !== "live") return;
     this.#set({ isChecking: true });
+    const { signal } = this.#connection;
     try {
-      const diagnosis = await get<Diagnosis>("findings");
+      const diagnosis = await get<Diagnosis>("findings", signal);
       // There is no event for a failed reload or a pause, so treat a new finding as a cue to reload the history.
       const known = this.state.diagnosis?.findings.map(subjectOf);
       if (known && diagnosis.findings.some((finding) => !known.includes(subjectOf(finding)))) {
-        void this.#loadHistory();
+        this.#timeline.catchUp(0);
       }
       this.#set({ diagnosis, checkError: "" });
       const isOutdated = diagnosis.writtenAtMs < this.#changedAtMs + SETTLE_MS;
       if (isOutdated) this.#refreshAfter(FINDINGS_MS);
     } catch (error) {
+      // The header already reports a lost connection.
+      if (signal.aborted) return;
       this.#set({
         checkError: error instanceof RequestError ? error.message : "the agent is not responding",
       });
@@ -183,18 +187,16 @@ export class ClusterFeed {
 
   /** Requests a member's history, which events do not contain. */
   async reload(name: string): Promise<void> {
-    const member = await get<MemberReport>(`members/${encodeURIComponent(name)}`).catch(() => undefined);
+    const member = await get<MemberReport>(`members/${encodeURIComponent(name)}`, this.#connection.signal)
+      .catch(() => undefined);
     if (member !== undefined) this.#set({ members: new Map(this.state.members).set(name, member) });
   }
 
-  /**
-   * Fetches only the report, which causes no traffic between agents. Detecting a lost agent is left to the regular
-   * poll.
-   */
+  /** Fetches only the report, which is cheap. */
   async reloadReport(): Promise<void> {
     if (this.#isReloading) return;
     this.#isReloading = true;
-    const signal = AbortSignal.timeout(SILENCE_MS);
+    const signal = AbortSignal.any([this.#connection.signal, AbortSignal.timeout(SILENCE_MS)]);
     const self = await get<AgentReport>("report", signal).catch(() => undefined);
     this.#isReloading = false;
     if (self !== undefined) this.#set({ self, members: membersOf(self) });
@@ -205,38 +207,43 @@ export class ClusterFeed {
     if (troubles === this.#troubles) return;
     this.#troubles = troubles;
     // The first diagnosis is still pending.
-    if (this.state.diagnosis === undefined) return;
-    this.#changedAtMs = Math.max(this.#changedAtMs, this.state.self!.writtenAtMs);
+    if (this.state.diagnosis !== undefined) this.#onUnannouncedChange();
+  }
+
+  /** No event says that a rollout has ended or lost its leader. @param deployed describes the outcome of all deployments. */
+  onDeployed(deployed: string): void {
+    const isChanged = this.#deployed !== undefined && deployed !== this.#deployed;
+    this.#deployed = deployed;
+    if (!isChanged) return;
+    this.#onUnannouncedChange();
+    this.#timeline.catchUp(this.#changedAtMs);
+  }
+
+  #onUnannouncedChange(): void {
+    this.#changedAtMs = Math.max(this.#changedAtMs, Date.now() + this.#agentAheadMs);
     if (!document.hidden) void this.check();
   }
 
   async #load(): Promise<void> {
+    const { signal } = this.#connection;
     const [self, { coordinates }] = await Promise.all([
-      get<AgentReport>("report"),
-      get<{ coordinates: MemberCoordinate[] }>("coordinates"),
+      get<AgentReport>("report", signal),
+      get<{ coordinates: MemberCoordinate[] }>("coordinates", signal),
     ]);
-    this.#heardAtMs = this.#reportAtMs = Date.now();
-    const isFirst = this.state.self === undefined;
+    this.#heardAtMs = Date.now();
+    this.#agentAheadMs = self.writtenAtMs - Date.now();
     this.#set({
       link: "live",
       linkError: "",
       self,
       members: membersOf(self),
       coordinates,
-      activities: isFirst ? rememberedActivities(self.members) : this.state.activities,
     });
     this.#refreshAfter(REFRESH_MS + REFRESH_MS_PER_MEMBER * self.members.length);
   }
 
-  async #loadHistory(): Promise<void> {
-    this.#historyAtMs = Date.now();
-    try {
-      const history = await get<ClusterHistory>("history");
-      const { activities, self } = this.state;
-      this.#set({ activities: withHistory(activities, history, self!.name, () => ++this.#activityId) });
-    } catch {
-      // HashiCorp's agents keep no history, so the timeline falls back to each member's last status change.
-    }
+  #showTimeline(): void {
+    this.#set({ activities: this.#timeline.activities, isHistoryPartial: this.#timeline.isPartial });
   }
 
   /** Schedules a report request in `delayMs`. If one is already scheduled, the earlier of the two wins. */
@@ -255,31 +262,22 @@ export class ClusterFeed {
       return;
     }
     const connection = this.#connection;
-    // Treat a failed request as a lost connection, because `serf ui` keeps the event stream open when its agent is
-    // stopped.
-    this.#load().catch(() => {
-      this.#heardAtMs = this.#reportAtMs;
-      connection.abort();
-    });
+    this.#load().catch(() => connection.abort());
     void this.check();
-    if (Date.now() - this.#historyAtMs > HISTORY_MS) void this.#loadHistory();
+    this.#timeline.refreshIfOld();
   };
 
   #onEvent(event: SourceEvent): void {
+    this.#heardAtMs = Date.now();
     this.#events.push(event);
     this.#batchTimer ??= setTimeout(() => this.#applyEvents(), BATCH_MS);
   }
 
   #applyEvents(): void {
     const members = new Map(this.state.members);
-    let activities = this.state.activities;
     for (const event of this.#events) {
-      for (const next of this.#activitiesOf(event)) activities = withReceived(activities, next);
+      this.#timeline.onEvent(event, members);
       if (!("members" in event)) continue;
-      for (const member of event.members) {
-        if (event.event === "member-reap") this.#announced.delete(member.name);
-        else this.#announced.set(member.name, member);
-      }
       // If a member's tags leave no room for its copies, an added or removed tag is the only sign of a drain or a
       // health check change.
       const hasOtherKeys = event.members.some(({ name, tags }) =>
@@ -295,16 +293,7 @@ export class ClusterFeed {
     this.#reloadCopies();
     this.#events = [];
     this.#batchTimer = undefined;
-    this.#set({ members, activities });
-  }
-
-  #activitiesOf(event: SourceEvent): Activity[] {
-    if (event.event !== "member-update") return [activityOf(event, ++this.#activityId)];
-    const changes = event.members.map((member) => {
-      const services = this.state.members.get(member.name)?.copies?.map(({ service }) => service) ?? [];
-      return { name: member.name, text: changeText(this.#announced.get(member.name), member, services) };
-    });
-    return updatesOf(changes, event.atMs, () => ++this.#activityId);
+    this.#set({ members, activities: this.#timeline.activities });
   }
 
   /**

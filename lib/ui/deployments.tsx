@@ -9,7 +9,7 @@ import { Icon } from "./icons.tsx";
 import { MemberLinks, type OnMember } from "./member_links.tsx";
 import { RunOutput } from "./output.tsx";
 import { type IsNew, Rollout } from "./rollout.tsx";
-import type { Survey } from "./use_deployed.ts";
+import { outcomeOf, type Survey } from "./use_deployed.ts";
 import { useFirst } from "./use_first.tsx";
 import { Sentence } from "./visible_text.tsx";
 
@@ -58,6 +58,7 @@ export function Deployments(
               key={view.id}
               hasBegun={hasBegun(view, deployed)}
               failedRun={failedRunOf(view, deployed)}
+              state={outcomeOf(deployed) + deployed.down}
               {...{ view, isNew, onMember }}
             />
           ))}

@@ -1,6 +1,6 @@
 /** Sorts the member table and builds the list of tags that users can filter by. */
 import type { Finding } from "../doctor/finding.ts";
-import { termsOf } from "../report/member_filter.ts";
+import { searchOf, termsOf } from "../report/member_filter.ts";
 import type { MemberReport } from "../report/report.ts";
 import { STATUS_RANK } from "../report/trouble.ts";
 
@@ -35,7 +35,7 @@ export function toggleTag(search: string, tag: string): string {
   const terms = termsOf(search);
   const rest = terms.filter((term) => term !== tag);
   if (rest.length === terms.length) rest.push(tag);
-  return rest.map((term) => /\s/.test(term) ? `"${term}"` : term).join(" ");
+  return searchOf(rest);
 }
 
 /** Returns the tags that the page offers as filters, grouped by key. Sorts the keys, and the tags of each key. */

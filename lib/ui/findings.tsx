@@ -46,7 +46,8 @@ export function Findings({ cluster, faults, troubles, isSmall, nowMs, onCheck, o
         {checkError === "" && diagnosis !== undefined && !isChecking && (
           <span class="quiet">checked {ageText(diagnosis.writtenAtMs, nowMs)} ago</span>
         )}
-        <button type="button" class="plain" disabled={isChecking} onClick={onCheck}>
+        {/* With `disabled`, the button would lose the focus. */}
+        <button type="button" class="plain" aria-disabled={isChecking} onClick={onCheck}>
           {isChecking ? "Checking\u2026" : "Check now"}
         </button>
       </header>

@@ -15,15 +15,22 @@ const TEXTS: Readonly<Partial<Record<ActivityKind, string>>> = {
   reap: "Removed from the list",
 };
 
-/** Lists what happened to a member, the newest first. */
-export function historyOf(member: MemberReport, activities: readonly Activity[]): HistoryEntry[] {
+/**
+ * Lists what happened to a member, the newest first.
+ * @param wasFound true if the member's status time only says when the agent first saw it.
+ */
+export function historyOf(
+  member: MemberReport,
+  activities: readonly Activity[],
+  wasFound: boolean,
+): HistoryEntry[] {
   const { statusAtMs, udpFailedAtMs, tcpFailedAtMs, tcpError } = member;
-  const lastKind = STATUS_KINDS[member.status];
+  const lastKind = wasFound ? undefined : STATUS_KINDS[member.status];
   const entries: HistoryEntry[] = member.accusers.map(({ name, atMs }) => {
     return { atMs, kind: "warning", text: `Suspected by ${name}` };
   });
   for (const activity of activities) {
-    if (isMessage(activity) || !activity.names.includes(member.name)) continue;
+    if (isMessage(activity) || !(activity.subjects ?? activity.names).includes(member.name)) continue;
     // Skip the last change of the member's status. The code after this loop adds it with its exact time.
     const isLast = activity.kind === lastKind && Math.abs(activity.atMs - statusAtMs) < MERGE_MS;
     const { atMs, kind, payload } = activity;
@@ -31,7 +38,7 @@ export function historyOf(member: MemberReport, activities: readonly Activity[])
       entries.push({
         atMs,
         kind,
-        text: TEXTS[kind] ?? payload.replace(/^./, (c) => c.toUpperCase()),
+        text: TEXTS[kind] ?? (activity.subjects ? payload : payload.replace(/^./, (c) => c.toUpperCase())),
       });
     }
   }
@@ -46,4 +53,31 @@ export function historyOf(member: MemberReport, activities: readonly Activity[])
     entries.push({ atMs: tcpFailedAtMs, kind: "warning", text: `Did not answer over TCP${reason}` });
   }
   return entries.sort((a, b) => b.atMs - a.atMs);
+}
+
+/** An agent counts only the failures since its own start, so the counts are raised to those in the timeline. */
+export function withToldCounts(
+  members: Iterable<MemberReport>,
+  activities: readonly Activity[],
+): MemberReport[] {
+  const told = new Map<string, { failures: number; returns: number; isDown: boolean }>();
+  for (const { kind, names } of activities.toReversed()) {
+    if (kind !== "fail" && kind !== "join" && kind !== "leave" && kind !== "reap") continue;
+    for (const name of names) {
+      const { failures = 0, returns = 0, isDown = false } = told.get(name) ?? {};
+      told.set(name, {
+        failures: failures + Number(kind === "fail"),
+        returns: returns + Number(kind === "join" && isDown),
+        isDown: kind === "fail",
+      });
+    }
+  }
+  return Array.from(members, (member) => {
+    const { failures = 0, returns = 0 } = told.get(member.name) ?? {};
+    return failures <= member.failures && returns <= member.returns ? member : {
+      ...member,
+      failures: Math.max(failures, member.failures),
+      returns: Math.max(returns, member.returns),
+    };
+  });
 }

@@ -6,8 +6,10 @@
  */
 import { render } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
+import { listNames } from "../base/human_text.ts";
 import { printableLine } from "../base/printable.ts";
 import { filterMembers } from "../report/member_filter.ts";
+import type { AgentReport } from "../report/report.ts";
 import { stateOf } from "../report/service_state.ts";
 import { clusterServices } from "../report/services.ts";
 import { useView } from "./address.ts";
@@ -17,20 +19,21 @@ import { faultsOf } from "./faults.ts";
 import { problemsOf } from "./filter.ts";
 import { Findings } from "./findings.tsx";
 import { Header } from "./header.tsx";
+import { withToldCounts } from "./history.ts";
 import { hostVersionsOf } from "./host_versions.tsx";
 import { Login } from "./login.tsx";
 import { ClusterMap } from "./map.tsx";
-import { Member } from "./member.tsx";
+import { Member, SELECTION_MS } from "./member.tsx";
+import { shownTexts } from "./member_row.tsx";
 import { Members } from "./members.tsx";
+import { usePanelFocus } from "./panel_focus.ts";
 import { Services } from "./services.tsx";
 import { Timeline } from "./timeline.tsx";
-import { hasDeployments, type Survey, useDeployed } from "./use_deployed.ts";
+import { hasDeployments, outcomeOf, type Survey, useDeployed } from "./use_deployed.ts";
 import { escapeAllText } from "./visible_text.tsx";
 
 /** The interval at which the page updates durations such as `12 min`. */
 const TICK_MS = 10_000;
-/** How long a member must stay selected before the page requests its history. */
-const SELECTION_MS = 150;
 /** How long a failed rollout counts as a problem. After that, only what it left broken counts. */
 const FAILURE_MS = 600_000;
 /** The lower parts of the page. A narrow screen shows one at a time. */
@@ -66,18 +69,27 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
   const [{ member: selected, status, search }, show] = useView();
   const select = useCallback((member: string) => show({ member }), []);
   const onSearch = (search: string) => show({ search });
-  const members = useMemo(() => [...state.members.values()], [state.members]);
-  const matching = useMemo(() => {
-    return new Set(filterMembers(members, search, status).map(({ name }) => name));
-  }, [members, search, status]);
+  const members = useMemo(() => withToldCounts(state.members.values(), state.activities), [
+    state.members,
+    state.activities,
+  ]);
   const survey = useDeployed(state.link === "live", members.length);
   const versions = useMemo(() => hostVersionsOf(survey.deployed), [survey.deployed]);
+  const searched = useMemo(
+    () => filterMembers(members, search, "", (member) => shownTexts(member, versions.get(member.name))),
+    [members, search, versions],
+  );
+  const matching = useMemo(() => new Set(filterMembers(searched, "", status).map(({ name }) => name)), [
+    searched,
+    status,
+  ]);
   const { services, troubles } = useServices(cluster, state, survey);
   const findings = state.diagnosis?.findings ?? [];
   const faults = useMemo(() => faultsOf(findings), [state.diagnosis]);
   const problems = useMemo(() => problemsOf(findings), [state.diagnosis]);
   const isSmall = members.length <= SMALL_CLUSTER_MAX;
   useSelection(cluster, selected, select);
+  usePanelFocus(selected !== "");
   useTitle(state, isOld, faults.findings.length || troubles.length);
   return (
     <div class={isOld ? "page is-old" : "page"} data-pane={pane}>
@@ -106,17 +118,17 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
       </nav>
       <main class={isSmall ? "is-small" : ""}>
         <Members
-          {...{ members, problems, versions, nowMs, search, status, selected, onSearch }}
+          {...{ members, searched, problems, versions, nowMs, search, status, selected, onSearch }}
           onStatus={(status) => show({ status })}
           onSelect={select}
         />
         {selected !== "" && (
           <Member
             name={selected}
-            member={state.members.get(selected)}
+            member={members.find(({ name }) => name === selected)}
             versions={versions.get(selected)}
             findings={findings}
-            activities={state.activities}
+            cluster={state}
             nowMs={nowMs}
             onClose={() => select("")}
           />
@@ -141,7 +153,7 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
  */
 function useServices(cluster: ClusterFeed, { self, members }: ClusterState, survey: Survey) {
   const { services, problems } = useMemo(
-    () => stateOf(clusterServices({ ...self!, members: [...members.values()] })),
+    () => stateOf(clusterServices({ ...self!, members: [...members.values()], failedElsewhere: [] })),
     [self, members],
   );
   const failed = failedRollouts(survey.deployed).filter(({ ageMs }) => ageMs < FAILURE_MS).map((
@@ -152,14 +164,24 @@ function useServices(cluster: ClusterFeed, { self, members }: ClusterState, surv
     if (survey.atMs > 0 && (services.length > 0 || hasDeployments(survey, self))) void cluster.reloadReport();
   }, [survey.atMs]);
   useEffect(() => cluster.onTroubles(troubles.join()), [troubles.join()]);
-  return { services, troubles };
+  const outcome = survey.deployed && outcomeOf(survey.deployed);
+  useEffect(() => void (outcome !== undefined && cluster.onDeployed(outcome)), [outcome]);
+  // A member's failure comes with an event, which already leads to a new diagnosis.
+  return { services, troubles: [...troubles, ...failedMembersText(self!, members)] };
+}
+
+function failedMembersText({ restarting = [] }: AgentReport, members: ClusterState["members"]): string[] {
+  const failed = [...members.values()].filter(({ status }) => status === "failed").map(({ name }) => name)
+    .filter((name) => !restarting.some(({ member }) => member === name));
+  return failed.length === 0
+    ? []
+    : [`${listNames(failed.sort())} ${failed.length === 1 ? "has" : "have"} failed.`];
 }
 
 /** Loads the history of the selected member. Escape clears the selection. */
 function useSelection(cluster: ClusterFeed, selected: string, select: (member: string) => void): void {
   useEffect(() => {
     if (selected === "") return;
-    // Debounce the request, because holding down an arrow key selects many members per second.
     const timer = setTimeout(() => void cluster.reload(selected), SELECTION_MS);
     return () => clearTimeout(timer);
   }, [selected]);

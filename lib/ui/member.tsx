@@ -1,8 +1,11 @@
 /** The member details panel, which shows the selected member's problems and history. */
 import { useEffect, useRef } from "preact/hooks";
 import type { Finding } from "../doctor/finding.ts";
+import type { ClusterHistory } from "../history/schema.ts";
 import type { MemberReport } from "../report/report.ts";
 import type { Activity } from "./activity.ts";
+import { wasFoundAlive } from "./agent_start.ts";
+import type { ClusterState } from "./cluster.ts";
 import { faultsOf } from "./faults.ts";
 import { FindingEntry } from "./findings.tsx";
 import { ageText, countText, roundTripText } from "./format.ts";
@@ -11,8 +14,14 @@ import { type HostVersion, versionsText } from "./host_versions.tsx";
 import { Icon } from "./icons.tsx";
 import { LogEntry } from "./log_entry.tsx";
 import { STATUS_TEXT } from "./member_row.tsx";
+import { keepFocusInside } from "./panel_focus.ts";
 import { MissingCopies } from "./services.tsx";
+import { toldActivities } from "./told_history.ts";
+import { useAnswer } from "./use_answer.ts";
 import { Sentence } from "./visible_text.tsx";
+
+/** How long a member must stay selected before the page requests its history. An arrow key selects many per second. */
+export const SELECTION_MS = 150;
 
 interface MemberProps {
   readonly name: string;
@@ -21,7 +30,7 @@ interface MemberProps {
   readonly versions: readonly HostVersion[] | undefined;
   /** The findings of the whole cluster. */
   readonly findings: readonly Finding[];
-  readonly activities: readonly Activity[];
+  readonly cluster: ClusterState;
   readonly nowMs: number;
   readonly onClose: () => void;
 }
@@ -30,7 +39,7 @@ interface MemberProps {
  * Shows one member in a panel beside the table, or below it. On a narrow screen the panel covers the
  * page.
  */
-export function Member({ name, member, versions, findings, activities, nowMs, onClose }: MemberProps) {
+export function Member({ name, member, versions, findings, cluster, nowMs, onClose }: MemberProps) {
   const panel = useRef<HTMLElement>(null);
   useEffect(() => {
     panel.current!.scrollTo(0, 0);
@@ -38,14 +47,18 @@ export function Member({ name, member, versions, findings, activities, nowMs, on
     panel.current!.scrollIntoView({ block: "nearest" });
   }, [name]);
   const own = faultsOf(findings.filter(({ members }) => members.includes(name))).groups;
+  const activities = useActivities(name, cluster);
+  const seen = cluster.members.get(name);
+  const wasFound = seen !== undefined && wasFoundAlive(cluster.self!, seen);
   return (
-    <aside class="member" aria-label={`Member ${name}`} ref={panel}>
+    <aside class="member" aria-label={`Member ${name}`} ref={panel} tabIndex={-1} onKeyDown={keepFocusInside}>
       <header>
         <h2>{name}</h2>
         <button type="button" class="plain" aria-label="Close" title="Close (Esc)" onClick={onClose}>
           <Icon name="close" />
         </button>
       </header>
+      {cluster.link === "lost" && <p class="outdated">Disconnected. This may be out of date.</p>}
       {own.length > 0 && (
         <ul class="problems" aria-label="Problems">
           {own.map((group) => <FindingEntry key={`${group[0].code} ${group[0].text}`} group={group} />)}
@@ -53,15 +66,40 @@ export function Member({ name, member, versions, findings, activities, nowMs, on
       )}
       {member === undefined ? <p class="empty">This member is not in the list.</p> : (
         <div class="parts">
-          <Facts member={member} deployed={versionsText(versions)} nowMs={nowMs} />
-          <History member={member} activities={activities} nowMs={nowMs} />
+          <Facts member={member} deployed={versionsText(versions)} {...{ wasFound, nowMs }} />
+          <History {...{ member, activities, wasFound, nowMs }} />
         </div>
       )}
     </aside>
   );
 }
 
-function Facts({ member, deployed, nowMs }: { member: MemberReport; deployed: string; nowMs: number }) {
+/** Only a member itself records its checks and handlers, and in a large cluster the timeline doesn't ask every member. */
+function useActivities(
+  name: string,
+  { activities, isHistoryPartial, self }: ClusterState,
+): readonly Activity[] {
+  const own = useAnswer<ClusterHistory>(
+    isHistoryPartial ? `history?${new URLSearchParams({ member: name })}` : undefined,
+    "",
+    SELECTION_MS,
+  );
+  if (!own) return activities;
+  const isSentence = ({ subjects }: Activity) => subjects !== undefined;
+  return [
+    ...activities.filter((each) => !isSentence(each) || each.atMs > own.writtenAtMs),
+    ...toldActivities(own, self!.name, () => 0).filter(isSentence),
+  ];
+}
+
+interface PartProps {
+  readonly member: MemberReport;
+  /** True if the member's status time only says when the agent first saw it. */
+  readonly wasFound: boolean;
+  readonly nowMs: number;
+}
+
+function Facts({ member, deployed, wasFound, nowMs }: PartProps & { deployed: string }) {
   const { status, statusAtMs, reason, tags } = member;
   const facts: readonly (readonly [title: string, value: string])[] = [
     ["Deployed", deployed],
@@ -82,7 +120,9 @@ function Facts({ member, deployed, nowMs }: { member: MemberReport; deployed: st
     <div>
       <p class={`state is-${status}`}>
         <Icon name={status} /> {STATUS_TEXT[status]}
-        {statusAtMs > 0 && <span class="quiet">for {ageText(statusAtMs, nowMs)}</span>}
+        {statusAtMs > 0 && (
+          <span class="quiet">for {wasFound && "at least "}{ageText(statusAtMs, nowMs)}</span>
+        )}
       </p>
       {reason !== undefined && (
         <p class="reason">
@@ -112,21 +152,17 @@ function roundTripsOf({ roundTripMs, roundTripMaxMs }: MemberReport): string {
   return roundTripText(roundTripMs) + longest;
 }
 
-interface HistoryProps {
-  readonly member: MemberReport;
-  readonly activities: readonly Activity[];
-  readonly nowMs: number;
-}
-
-function History({ member, activities, nowMs }: HistoryProps) {
-  const entries = historyOf(member, activities);
+function History({ member, activities, wasFound, nowMs }: PartProps & { activities: readonly Activity[] }) {
+  const entries = historyOf(member, activities, wasFound);
   return (
     <div>
       <h3>History</h3>
       {entries.length === 0 && <p class="quiet">This agent has seen no changes.</p>}
       <ol class="log">
         {entries.map(({ atMs, kind, text }) => (
-          <LogEntry key={`${atMs} ${text}`} atMs={atMs} nowMs={nowMs} icon={kind}>{text}</LogEntry>
+          <LogEntry key={`${atMs} ${text}`} atMs={atMs} nowMs={nowMs} icon={kind}>
+            <Sentence text={text} />
+          </LogEntry>
         ))}
       </ol>
     </div>

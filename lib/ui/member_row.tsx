@@ -6,7 +6,7 @@ import { ageText, NONE, roundTripText } from "./format.ts";
 import { type HostVersion, VersionList, versionsText } from "./host_versions.tsx";
 import { Icon } from "./icons.tsx";
 import { Name } from "./name.tsx";
-import { isBroken, isDrained, MissingCopies } from "./services.tsx";
+import { isBroken, isDrained, MissingCopies, missingCopiesOf } from "./services.tsx";
 
 /** The word that the page shows for each status. */
 export const STATUS_TEXT: Readonly<Record<MemberReport["status"], string>> = {
@@ -16,6 +16,12 @@ export const STATUS_TEXT: Readonly<Record<MemberReport["status"], string>> = {
   left: "Left",
   none: "Unknown",
 };
+
+/** What a row shows besides the name, the address and the tags, so that a search can find it. */
+export function shownTexts(member: MemberReport, versions: readonly HostVersion[] | undefined): string[] {
+  const copies = missingCopiesOf(member).map(({ name, text }) => `${name} ${text}`);
+  return [STATUS_TEXT[member.status], member.version, versionsText(versions), ...copies];
+}
 
 interface RowProps {
   readonly member: MemberReport;

@@ -14,6 +14,8 @@ const STATUSES = ["alive", "failed", "leaving", "left", "none"] as const;
 
 interface MembersProps extends Selection {
   readonly members: readonly MemberReport[];
+  /** The members that match the search, whatever their status. */
+  readonly searched: readonly MemberReport[];
   readonly problems: Problems;
   readonly versions: HostVersions;
   readonly onStatus: (status: string) => void;
@@ -21,9 +23,8 @@ interface MembersProps extends Selection {
 
 /** Shows the filters, and a table of the members that match them. */
 export function Members(props: MembersProps) {
-  const { members, problems, versions, search, status } = props;
+  const { members, searched, problems, versions, status } = props;
   const [sort, setSort] = useState<Sort>({ key: "status", isDescending: false });
-  const searched = useMemo(() => filterMembers(members, search, ""), [members, search]);
   const rows = useMemo(
     () =>
       sortMembers(
@@ -43,13 +44,13 @@ export function Members(props: MembersProps) {
   const columns = useMemo(() => columnsFor(members, versions), [members, versions]);
   return (
     <section class="pane members" aria-label="Members">
-      <Filters {...props} searched={searched} />
+      <Filters {...props} />
       <MemberTable {...props} rows={rows} columns={columns} sort={sort} onSort={setSort} />
     </section>
   );
 }
 
-function Filters(props: MembersProps & { searched: readonly MemberReport[] }) {
+function Filters(props: MembersProps) {
   const { members, searched, search, onSearch, status, onStatus } = props;
   const choices = useMemo(() => tagChoices(members), [members]);
   const count = (wanted: string) => filterMembers(searched, "", wanted).length;
@@ -70,6 +71,7 @@ function Filters(props: MembersProps & { searched: readonly MemberReport[] }) {
       <select
         aria-label="Filter by tag"
         value=""
+        onKeyDown={openInsteadOfChoosing}
         onChange={(event) => onSearch(toggleTag(search, event.currentTarget.value))}
       >
         <option value="">Tag</option>
@@ -95,4 +97,15 @@ function Filters(props: MembersProps & { searched: readonly MemberReport[] }) {
       </div>
     </div>
   );
+}
+
+/** On Windows and Linux, these keys choose an option of a closed menu, which would apply a filter that nobody saw. */
+function openInsteadOfChoosing(event: KeyboardEvent): void {
+  const menu = event.currentTarget as HTMLSelectElement;
+  const chooses = /^(?:Arrow\w+|Page\w+|Home|End|\S)$/.test(event.key) && !event.ctrlKey && !event.metaKey &&
+    !event.altKey;
+  const isOpen = CSS.supports("selector(:open)") && menu.matches(":open");
+  if (!chooses || isOpen || !("showPicker" in menu)) return;
+  event.preventDefault();
+  menu.showPicker();
 }

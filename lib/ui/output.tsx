@@ -6,15 +6,18 @@ import { excerptOf } from "../deploy/model/log_lines.ts";
 
 const EXCERPT_LINES = 5;
 
-/** Shows the output lines that are most likely to explain a failure, with a button to show the rest. */
-export function Output({ lines }: { lines: readonly string[] }) {
+/**
+ * Shows the output lines that are most likely to explain a failure, with a button to show the rest.
+ * @param isWhole true to show all lines at once.
+ */
+export function Output({ lines, isWhole = false }: { lines: readonly string[]; isWhole?: boolean }) {
   const [isExpanded, setExpanded] = useState(false);
   if (lines.length === 0) return null;
-  const shown = isExpanded ? lines : excerptOf(lines, EXCERPT_LINES);
+  const shown = isWhole || isExpanded ? lines : excerptOf(lines, EXCERPT_LINES);
   return (
     <div class="output">
       <pre>{shown.map((line, index) => <samp key={index}>{line}</samp>)}</pre>
-      {lines.length > EXCERPT_LINES && (
+      {!isWhole && lines.length > EXCERPT_LINES && (
         <button
           type="button"
           class="plain"
@@ -34,7 +37,8 @@ export function RunOutput(
 ) {
   return (
     <>
-      <Output lines={outputToShow(failure, output)} />
+      {/* An agent sends at most ten lines, and a stack trace has its cause at the top. */}
+      <Output lines={outputToShow(failure, output)} isWhole />
       <Output lines={explanation} />
     </>
   );

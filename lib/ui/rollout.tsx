@@ -5,11 +5,12 @@ import type { FailedRun } from "../deploy/model/inventory.ts";
 import type { HostResult, RolloutView, RunningHost } from "../deploy/model/progress.ts";
 import { requesterText, versionText } from "../deploy/model/run_text.ts";
 import { filesText } from "../transfer/file_set.ts";
-import { rollbackCommand } from "../report/deployments.ts";
 import { countText, numberText, shortDuration } from "./format.ts";
 import { Icon, type IconName } from "./icons.tsx";
 import { MemberLink, type OnMember } from "./member_links.tsx";
 import { RunOutput } from "./output.tsx";
+import { RollbackAdvice } from "./rollback_advice.tsx";
+import { useAnswer } from "./use_answer.ts";
 import { Sentence } from "./visible_text.tsx";
 
 /** The number of hosts that the list shows until the user asks for more. */
@@ -34,18 +35,24 @@ interface RolloutProps extends IsNew, OnMember {
   readonly hasBegun: boolean;
   /** A host's record of the failed run, which has more detail than `view`. */
   readonly failedRun: FailedRun | undefined;
+  /** Describes the outcome of all deployments. */
+  readonly state: string;
 }
 
-export function Rollout({ view, hasBegun, failedRun, isNew, onMember }: RolloutProps) {
+export function Rollout({ view, hasBegun, failedRun, state, isNew, onMember }: RolloutProps) {
   const { name, version, label, total, done, waiting, end } = view;
   const sending = view.sending?.isOver === false ? view.sending : undefined;
   const reason = end?.fault ??
     (sending ? `Sending ${filesText(sending)} to ${countText(sending.hosts, "host")}` : waiting);
   // A rollout's size and age are unknown if its leader is unavailable.
   const isKnown = total > 0 || end !== undefined;
-  const rows = rowsOf(view).map((row) => {
+  const rows = rowsOf({ ...view, results: useWholeResults(view) }).map((row) => {
     if (row.member === failedRun?.member) return { ...row, ...failedRun, lastLine: "" };
-    return isNew(row.failure ?? "") ? row : { ...row, failure: "", lastLine: "", explanation: [] };
+    const { failure = "", output = [] } = row;
+    // A finding has the error and the check's explanation, but not the handler's output.
+    return isNew(failure)
+      ? row
+      : { ...row, failure: "", lastLine: "", explanation: [], output: outputToShow(failure, output) };
   });
   const age = shortDuration(view.ageMs);
   return (
@@ -79,8 +86,19 @@ export function Rollout({ view, hasBegun, failedRun, isNew, onMember }: RolloutP
         total={end ? 0 : total}
         onMember={onMember}
       />
-      <Advice view={view} hasBegun={hasBegun} />
+      <RollbackAdvice {...{ view, hasBegun, state }} />
     </article>
+  );
+}
+
+/** A rollout's view has only the last line of each host's output, so the failed hosts are requested separately. */
+function useWholeResults({ from, id, results }: RolloutView): readonly HostResult[] {
+  const failed = results.filter(({ status }) => status !== "ok").map(({ member }) => member);
+  const path = `failed-hosts?${new URLSearchParams({ leader: from, id: String(id) })}`;
+  const whole = useAnswer<{ results: HostResult[] }>(failed.length > 0 ? path : undefined, failed.join());
+  return results.map((result) =>
+    whole?.results.findLast(({ member, status }) => member === result.member && status === result.status) ??
+      result
   );
 }
 
@@ -99,25 +117,6 @@ function AutoRollback({ view: { autoRollback } }: Pick<RolloutProps, "view">) {
       <Sentence text={[summary, fault].filter(Boolean).join(". ")} />
     </p>
   );
-}
-
-/** Suggests a rollback if one is still needed. There is nothing to roll back after a first deployment or a repair. */
-function Advice({ view, hasBegun }: Pick<RolloutProps, "view" | "hasBegun">) {
-  const { name, end, rollback, autoRollback } = view;
-  const command = <code>{rollbackCommand(name)}</code>;
-  if ((rollback === undefined ? autoRollback?.end : end)?.isSignatureRejected) {
-    return <p class="advice">To roll back, sign the earlier version and roll it out</p>;
-  }
-  if (autoRollback !== undefined) {
-    if (autoRollback.end?.exitCode !== 1) return null;
-    return <p class="advice">To finish the rollback, repair the hosts and run {command}</p>;
-  }
-  if (end === undefined || end.isFirst || end.isRepair || !hasBegun) return null;
-  // Don't suggest a command: the rollback may have specified hosts or a version, and the view does not say.
-  if (rollback !== undefined) {
-    return <p class="advice">To finish, repair the hosts and repeat the rollback</p>;
-  }
-  return <p class="advice">To roll back, run {command}</p>;
 }
 
 /** There can be fewer rows than `total`, because the agent truncates its lists and omits skipped hosts. */
@@ -192,6 +191,6 @@ function resultRow({ member, status, durationMs, failure, output, explanation = 
     durationMs,
     failure,
     explanation,
-    lastLine: output.at(-1) ?? "",
+    ...status === "ok" ? { lastLine: output.at(-1) ?? "" } : { output },
   };
 }

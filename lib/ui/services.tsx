@@ -103,20 +103,31 @@ function Bar({ service: { copies, parts } }: { service: ServiceState }) {
 }
 
 /** The copies that do not pass. They have no tag, so nothing else would show them. */
-export function MissingCopies({ member: { copies = [], status } }: { member: MemberReport }) {
-  const counts = Map.groupBy(copies, ({ service }) => service);
+export function MissingCopies({ member }: { member: MemberReport }) {
   return (
     <>
-      {status === "alive" && copies.map(({ service, value, state, isAtWork }) =>
-        state !== "passing" && (
-          <span class={`tag is-${isAtWork ? "drained" : state}`} key={`${service}=${value}`}>
-            <bdi>{counts.get(service)!.length > 1 ? `${service}=${value}` : service}</bdi>{" "}
-            {isAtWork ? "deploying" : COPY_TEXT[state]}
-          </span>
-        )
-      )}
+      {missingCopiesOf(member).map(({ key, name, state, text }) => (
+        <span class={`tag is-${state}`} key={key}>
+          <bdi>{name}</bdi> {text}
+        </span>
+      ))}
     </>
   );
+}
+
+export function missingCopiesOf({ copies = [], status }: MemberReport) {
+  const counts = Map.groupBy(copies, ({ service }) => service);
+  return copies.flatMap(({ service, value, state, isAtWork }) => {
+    if (status !== "alive" || state === "passing") return [];
+    const key = `${service}=${value}`;
+    const name = counts.get(service)!.length > 1 ? key : service;
+    return {
+      key,
+      name,
+      state: isAtWork ? "drained" : state,
+      text: isAtWork ? "deploying" : COPY_TEXT[state],
+    };
+  });
 }
 
 /** True if the member is alive, and an operator has drained all its services. */

@@ -3,6 +3,7 @@ import { type EntryKind, lastMsOf, OTHER_NAMES } from "../history/entry.ts";
 import { isEvent } from "../history/event_share.ts";
 import { SPREAD_MS } from "../history/reports.ts";
 import { type ClusterHistory, type Incident, isCertain } from "../history/schema.ts";
+import { subjectOf } from "../history/sentences/sentence.ts";
 import { tellHistory } from "../history/story.ts";
 import { eventName } from "../history/tally.ts";
 import {
@@ -51,11 +52,19 @@ export function withHistory(
     isMessage(each) || each.kind === "update" || each.atMs < beginMs ||
     each.atMs > writtenAtMs && !isTold(each)
   );
-  const all = [...others, ...told, ...missedEvents(others, history, nextId)];
+  const all = [
+    ...others.filter(({ kind }) => kind !== "event"),
+    ...told,
+    ...userEvents(others, history, nextId),
+  ];
   return all.sort((a, b) => b.atMs - a.atMs).slice(0, ACTIVITIES_MAX);
 }
 
-function toldActivities(history: ClusterHistory, self: string, nextId: () => number): readonly Activity[] {
+export function toldActivities(
+  history: ClusterHistory,
+  self: string,
+  nextId: () => number,
+): readonly Activity[] {
   const { writtenAtMs } = history;
   const isSettled = (incident: Incident) => isCertain(incident) || incident.atMs <= writtenAtMs - SPREAD_MS;
   // If an incident is too recent for a majority to confirm it, show what the page's own agent saw.
@@ -75,31 +84,65 @@ function toldActivities(history: ClusterHistory, self: string, nextId: () => num
     .filter(({ incidents }) => incidents.length === 0 || !incidents.every(isChange));
   return [
     ...changes,
-    ...sentences.map(({ atMs, text, isTrouble }): Activity => {
-      return { id: nextId(), kind: isTrouble ? "warning" : "note", atMs, count: 1, names: [], payload: text };
+    ...sentences.map(({ atMs, text, isTrouble, incidents }): Activity => {
+      const kind = isTrouble ? "warning" : "note";
+      return {
+        id: nextId(),
+        kind,
+        atMs,
+        count: 1,
+        names: [],
+        payload: text,
+        subjects: subjectsOf(incidents),
+      };
     }),
   ];
 }
 
-/** Returns entries for the user events that the agents have counted, but that the page has not received. */
-function missedEvents(list: readonly Activity[], history: ClusterHistory, nextId: () => number): Activity[] {
+/** A finding is recorded by the agent that ran the diagnosis, which need not be the member that has the problem. */
+function subjectsOf(incidents: readonly Incident[]): string[] {
+  return [...new Set(incidents.filter(({ kind }) => kind !== "problem" && kind !== "solved").map(subjectOf))];
+}
+
+/** Returns the received user events, and entries for those that the agents have counted but the page has not received. */
+function userEvents(list: readonly Activity[], history: ClusterHistory, nextId: () => number): Activity[] {
   const received = list.filter(({ kind }) => kind === "event").reverse()
-    .map(({ atMs, names, count }) => ({ atMs, name: names[0]!, unmatched: count }));
-  const events = history.incidents.filter(isEvent);
+    .map((activity) => ({ activity, name: eventName(activity.names[0]!), unmatched: activity.count }));
   const hasName = ({ detail }: Incident) => detail !== OTHER_NAMES;
   // The counts without names come last, because they match the received events of any name.
-  return [...events.filter(hasName), ...events.filter((event) => !hasName(event))].flatMap((event) => {
-    let count = event.count ?? 1;
+  const counted = history.incidents.filter(isEvent).sort((a, b) => Number(hasName(b)) - Number(hasName(a)))
+    .map((event) => ({ event, unmatched: event.count ?? 1 }));
+  const match = (one: { unmatched: number }, other: { unmatched: number }) => {
+    const count = Math.min(one.unmatched, other.unmatched);
+    one.unmatched -= count;
+    other.unmatched -= count;
+    return count > 0;
+  };
+  for (const told of counted) {
+    const { event } = told;
     for (const own of received) {
-      const isNear = own.atMs >= event.atMs - 2 * MERGE_MS && own.atMs <= lastMsOf(event) + MERGE_MS;
-      const matched = isNear && (!hasName(event) || eventName(own.name) === event.about)
-        ? Math.min(count, own.unmatched)
-        : 0;
-      own.unmatched -= matched;
-      count -= matched;
+      const { atMs } = own.activity;
+      const isNear = atMs >= event.atMs - 2 * MERGE_MS && atMs <= lastMsOf(event) + MERGE_MS;
+      if (isNear && (!hasName(event) || own.name === event.about)) match(told, own);
     }
-    const names = hasName(event) ? [event.about] : [];
-    if (count === 0) return [];
-    return [{ id: nextId(), kind: "event", atMs: event.atMs, count, names, payload: "", isRemembered: true }];
-  });
+  }
+  // An agent that was down receives the events that it missed when it returns.
+  for (const own of received.filter(({ activity }) => activity.mayBeLate).reverse()) {
+    const { activity } = own;
+    for (const told of counted.toReversed()) {
+      const { event } = told;
+      if (!hasName(event) || own.name !== event.about || event.atMs > activity.atMs || !match(told, own)) {
+        continue;
+      }
+      // Only a later history can show that the event was not a new one with the same name.
+      if (history.writtenAtMs > activity.atMs) own.activity = { ...activity, atMs: event.atMs };
+    }
+  }
+  return [
+    ...received.map(({ activity }) => activity).reverse(),
+    ...counted.filter(({ unmatched }) => unmatched > 0).map(({ event, unmatched: count }): Activity => {
+      const names = hasName(event) ? [event.about] : [];
+      return { id: nextId(), kind: "event", atMs: event.atMs, count, names, payload: "", isRemembered: true };
+    }),
+  ];
 }

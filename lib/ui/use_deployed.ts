@@ -53,6 +53,19 @@ export function hasDeployments({ deployed, fault }: Survey, self: AgentReport | 
   return deployed.deployments.length + deployed.rollouts.length > 0;
 }
 
+/** A text that changes when a rollout begins or ends and when a catch-up ends, but not with each step. */
+export function outcomeOf({ deployments, rollouts }: Deployed): string {
+  const running = new Set(rollouts.filter(({ end }) => end === undefined).map(({ name }) => name));
+  const outcomes = deployments.filter(({ name }) => !running.has(name)).map(({ name, runs, lastRelease }) => [
+    name,
+    lastRelease?.end,
+    runs.filter(({ state }) => state === "ok" || state === "failed")
+      .map(({ version, files, state, members }) => [version, files, state, members.length]),
+  ]);
+  const ends = rollouts.flatMap(({ id, end, autoRollback }) => end ? [id, autoRollback?.end?.exitCode] : []);
+  return JSON.stringify([outcomes, ends]);
+}
+
 async function poll(
   memberCount: () => number,
   change: (part: Partial<Survey>) => void,

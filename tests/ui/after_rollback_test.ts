@@ -49,6 +49,7 @@ Deno.test({
           await test.step("if the rollback failed, the page suggests the command that finishes it", async () => {
             const end = { summary: "Failed: 0 ok, 1 failed", fault: "", exitCode: 1 };
             await showRollouts([{ ...view, autoRollback: { ...view.autoRollback, end } }]);
+            await page.locator(".rollout .advice").waitFor();
             match(
               await textOf(page, ".rollout"),
               /Failed: 0 ok, 1 failed .* To finish the rollback, .* serf rollback shop/,

@@ -6,6 +6,7 @@ import { diagnoseWithoutLinks } from "../../lib/doctor/diagnose.ts";
 import { withServices } from "../lab/dashboard/example_cluster.ts";
 import { withExamplePage } from "../lab/dashboard/example_page.ts";
 import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
+import { stopClock } from "./virtual_time.ts";
 
 /** Advances the time of the page in small steps, because it draws and applies events only after a timer. */
 async function runUntilShown(page: Page, part: Locator): Promise<void> {
@@ -17,8 +18,7 @@ async function runUntilShown(page: Page, part: Locator): Promise<void> {
 
 /** Loads the page with a clock that stands still. */
 async function loadInVirtualTime(page: Page, nowMs: number): Promise<void> {
-  await page.clock.install({ time: nowMs - 3_600_000 });
-  await page.clock.pauseAt(nowMs);
+  await stopClock(page, nowMs);
   await page.reload();
   for (const part of [".findings .finding", ".timeline li"]) await runUntilShown(page, page.locator(part));
 }
@@ -32,7 +32,8 @@ Deno.test({
       ({ url, source }) =>
         withBrowser((browser) =>
           withPage(browser, url, {}, async (page) => {
-            const { report: { writtenAtMs: atMs }, diagnosis } = source.example;
+            const { report: { writtenAtMs: atMs, members }, diagnosis } = source.example;
+            for (const member of members) Object.assign(member, { status: "alive" });
             await loadInVirtualTime(page, atMs);
             Object.assign(diagnosis, { findings: [] });
             // The page would connect again after 35 s of silence.

@@ -7,12 +7,14 @@ import { exampleRollout } from "../lab/dashboard/example_rollout.ts";
 import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 import type { Deployed } from "../../lib/deploy/model/inventory.ts";
 import { withExamplePage } from "../lab/dashboard/example_page.ts";
+import { stopClock } from "./virtual_time.ts";
 
 /** Answers inside the page, so that a request takes no virtual time. */
 const FAKE_AGENT = `{
   const original = fetch;
   globalThis.requests = 0;
   globalThis.fetch = async (url, options) => {
+    if (url.includes("/rollback-preview/")) return { ok: true, json: async () => ({ outcome: "possible" }) };
     if (!url.endsWith("/deployed")) return await original(url, options);
     requests++;
     const { status, body } = JSON.parse(sessionStorage.answer);
@@ -37,8 +39,7 @@ Deno.test({
             const { report } = source.example;
             const deployed = exampleRollout(report);
             await page.addInitScript(FAKE_AGENT);
-            await page.clock.install({ time: report.writtenAtMs - 3_600_000 });
-            await page.clock.pauseAt(report.writtenAtMs);
+            await stopClock(page, report.writtenAtMs);
             await test.step("a rollout is shown as it runs, waits and ends", () =>
               followRollout(page, deployed));
             await test.step("stale data is marked, and a hidden page stops polling", () =>
@@ -71,7 +72,7 @@ async function followRollout(page: Page, deployed: Deployed): Promise<void> {
     output: ["full"],
   };
   await change({ running: [], results: [failed, ...deployed.rollouts[0]!.results], end: END });
-  await page.clock.runFor(1_000);
+  await page.clock.runFor(1_500);
   await shows(
     page,
     /Failed rollout .* 1 failed The command that started this rollout exited db failed 3 s exit status 3: full To roll back, run serf rollback deploy Versions of/,

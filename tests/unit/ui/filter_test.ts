@@ -4,6 +4,7 @@ import type { Finding } from "../../../lib/doctor/finding.ts";
 import { problemsOf, type SortKey, sortMembers, tagChoices, toggleTag } from "../../../lib/ui/filter.ts";
 import { exampleCluster } from "../../lab/dashboard/example_cluster.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
+import { fc } from "../../support/property.ts";
 
 const { members } = exampleCluster(12, 1e12).report;
 const names = (found: readonly MemberReport[]) => found.map(({ name }) => name);
@@ -14,7 +15,8 @@ Deno.test("filterMembers() matches part of a name, address or tag value, or a wh
   deepEqual(search("10.2.0.7"), ["web-nyc-08"]);
   deepEqual(search("dc=nyc web"), ["web-nyc-02", "web-nyc-08"]);
   deepEqual(search("dc=ny"), []);
-  equal(search("dc=").length, 12);
+  equal(search("dc").length, 12);
+  deepEqual(search("dc="), []);
   deepEqual(search("nothing"), []);
 });
 
@@ -32,6 +34,16 @@ Deno.test("toggleTag() adds a tag to the search, and removes it", () => {
   const added = toggleTag("web", "site=New York");
   equal(added, 'web "site=New York"');
   equal(toggleTag(added, "site=New York"), "web");
+});
+
+Deno.test("a search for any tag finds exactly the members that have it", () => {
+  const text = fc.string({ unit: fc.constantFrom(...'a "\\=\n'), maxLength: 5 });
+  fc.assert(fc.property(text, text, (key, value) => {
+    const [one, other] = [value, `${value}x`].map((each) => ({ ...members[0]!, tags: { [key]: each } }));
+    const search = toggleTag("web", `${key}=${value}`);
+    deepEqual(filterMembers([one, other], search, ""), [one]);
+    equal(toggleTag(search, `${key}=${value}`), "web");
+  }));
 });
 
 Deno.test("tagChoices() counts the members of each tag, and leaves out tags with too many values", () => {
