@@ -159,7 +159,7 @@ export class Inquiries {
 
   async #diagnose(all: boolean, forGuest: boolean): Promise<Diagnosis> {
     void this.#runTrials();
-    void this.reporter.peers.catchUp();
+    void this.reporter.peers.refreshFailures();
     const { diagnoseAgent } = await import("./agent_diagnosis.ts");
     const agent = this.#agent;
     const diagnosis = await diagnoseAgent(agent, this.#platform, all, forGuest);

@@ -117,9 +117,13 @@ export class Peers {
 
   /** Asks the members for what gossip does not carry: their versions, and the failed members that only they list. */
   catchUp(): Promise<unknown> {
-    const refresh = () => this.failures.refresh((peer) => this.askFor(peer, []));
-    return this.#catchingUp ??= Promise.all([this.learnVersions(), refresh()])
+    return this.#catchingUp ??= Promise.all([this.learnVersions(), this.refreshFailures()])
       .finally(() => this.#catchingUp = undefined);
+  }
+
+  /** Sends no request unless a peer has listed a member that this agent doesn't know. */
+  refreshFailures(): Promise<void> {
+    return this.failures.refresh((peer) => this.askFor(peer, []));
   }
 
   /** Returns the name of the agent that answers at this member's advertised address, if any. */
