@@ -27,10 +27,11 @@ export function unlinkedPaths(version: string, dataDirectory: string): string[] 
 
 /** Returns a script that replaces whatever a version has at the path with a link. */
 export function linkScript(version: string, path: string, dataDirectory: string): string {
-  const link = `${version}/app/${path}`;
-  const [parent, files] = [quote(dirname(link)), ["", ...SQLITE_SUFFIXES].map((end) => quote(link + end))];
-  return `mkdir -p ${parent} && { chmod -f u+w ${parent}; chmod -fR u+rwX ${files[0]}; true; } &&
-rm -rf ${files.join(" ")} && ln -s ${quote(`${dataDirectory}/${path}`)} ${files[0]}`;
+  const place = `${version}/app/${path}`;
+  const [link, parent] = [quote(place), quote(dirname(place))];
+  return `mkdir -p ${parent} && { chmod -f u+w ${parent}; chmod -fR u+rwX ${link}; true; } &&
+for end in ${SQLITE_SUFFIXES.join(" ")}; do test ! -f ${link}"$end" || rm ${link}"$end"; done &&
+rm -rf ${link} && ln -s ${quote(`${dataDirectory}/${path}`)} ${link}`;
 }
 
 /**
@@ -64,12 +65,13 @@ if [ -e "$source" ]; then
   staging=$(mktemp -d ${quote(`${data}/.serf-XXXXXX`)})
   trap 'rm -rf "$staging"' EXIT
   for end in ${SQLITE_SUFFIXES.join(" ")} ''; do
-    test ! -e "$source$end" || cp -alT "$source$end" "$staging/file$end" 2>/dev/null ||
+    test -n "$end" && test ! -f "$source$end" || cp -alT "$source$end" "$staging/file$end" 2>/dev/null ||
       cp -aT --remove-destination "$source$end" "$staging/file$end"
   done
   sync --file-system "$staging"
   for end in ${SQLITE_SUFFIXES.join(" ")}; do
-    rm -f "$target$end"
+    # A log of another database would corrupt this one.
+    test -d "$source" || rm -f "$target$end"
     test ! -e "$staging/file$end" || mv -T "$staging/file$end" "$target$end"
   done
   if [ ! -e "$target" ]; then mv -T "$staging/file" "$target"

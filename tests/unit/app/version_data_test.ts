@@ -144,8 +144,9 @@ testHost(
     await host.sh("echo other >data/storage/upload");
     match(await persist(host, "storage"), /data\/storage\/upload already exists/);
     match(await persist(host, "missing"), /no such file/);
-    await host.sh("rm data/storage/upload");
+    await host.sh("rm data/storage/upload; mkdir current/app/storage-journal");
     equal(await persist(host, "storage"), "");
+    await inApp(host, "test -d storage-journal");
     await deployAll(host, "v2");
     equal(await inApp(host, "cat storage/upload; tail -c 3 storage/a.db"), "1\nnew");
   },
