@@ -40,6 +40,8 @@ interface Work extends StepContext {
 
 /** How many characters to keep from the end of a command's output, to find the cause of a failure. */
 const TAIL_LENGTH_MAX = 1_000;
+/** Where tar lists what it has read. Relative to a version's directory. */
+const TAR_INDEX = "archive-index";
 /** The summary lines that tar prints after an error. They don't identify the cause. */
 const TAR_SUMMARY =
   /Exiting with failure status|Error is not recoverable|Child (?:returned|died)|Skipping to next/;
@@ -160,6 +162,7 @@ async function build(
     const strictness = { isRollout: trigger === "rollout", running: work.versions.running };
     const { variables, notes: envNotes } = readVariables(envFile, work.versions.dataDirectory, strictness);
     await unpack(path, work);
+    await checkArchiveEnd(path, strictness.isRollout, work);
     await writeScripts(path, readProcfile(path, strictness), variables);
     await Deno.writeFile(`${path}/${SENT_ENV}`, envFile, { mode: 0o600 });
     checkPorts(path, work);
@@ -180,7 +183,7 @@ async function build(
 async function unpack(path: string, work: Work): Promise<void> {
   // Archives created on macOS can list a directory's files after other directories. By default, tar would already have
   // restored that directory's permissions, which may be read-only.
-  const tar = "LC_ALL=C tar --delay-directory-restore -xf archive -C app";
+  const tar = `LC_ALL=C tar --delay-directory-restore -xvRf archive --index-file=${TAR_INDEX} -C app`;
   await run("tar", `cd ${quote(path)} && mkdir app && ${tar} && rm archive`, work, (lines) => {
     if (lines.some(mentionsFullDisk)) return diskFullText(path);
     const missing = /(\w+): Cannot exec/.exec(lines.join("\n"))?.[1];
@@ -189,6 +192,16 @@ async function unpack(path: string, work: Work): Promise<void> {
     }
     return lines.findLast((line) => !TAR_SUMMARY.test(line));
   });
+}
+
+/** tar accepts an archive that stops between two files, so look for the end marker in its index. */
+async function checkArchiveEnd(path: string, isRollout: boolean, { platform }: Work): Promise<void> {
+  const index = quote(`${path}/${TAR_INDEX}`);
+  const last = await outputOf(`tail -n 1 ${index} && rm ${index}`, platform);
+  if (!isRollout || /^block \d+: \*\* Block of NULs \*\*$/.test(last)) return;
+  throw new AppError(
+    "The archive is incomplete: it has no end marker. Create it again, and send it with -file",
+  );
 }
 
 function diskFullText(path: string): string {

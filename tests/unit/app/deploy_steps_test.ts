@@ -179,10 +179,21 @@ testHost("an upload that was cut off at any point fails, and the running version
   // The last 8 bytes are gzip's checksum and length, so the last three cuts leave every file intact.
   for (const end of [1, 2, 10, 512, 4_096, 65_536, 262_144, -100, -8, -4, -1]) {
     await Deno.writeFile(`${v2.directory}/app.tar.gz`, whole.subarray(0, end));
-    match(await host.refusal(v2), /^tar failed |^The archive has no Procfile/m, `cut at ${end}`);
+    match(await host.refusal(v2), /^tar failed |^The archive is incomplete/m, `cut at ${end}`);
     equal(await host.runWeb(), "v1");
   }
   deepEqual([await host.unpacked(), await host.takeLog()], [["v1"], []]);
+});
+
+testHost("a tar archive that stops between two files is refused, compressed or not", async (host) => {
+  await host.deploy(await host.pack("v1"));
+  for (const filter of ["cat", "gzip"]) {
+    const v2 = await host.pack("v2");
+    await host.sh(`cd ${v2.directory}; echo 'web: true' >Procfile; echo x >b
+      tar -c Procfile b | head -c 1024 | ${filter} >app.tar.gz; rm Procfile b`);
+    match(await host.refusal(v2), /^The archive is incomplete: it has no end marker/m);
+    deepEqual(await host.unpacked(), ["v1"]);
+  }
 });
 
 testHost("an archive is refused if it is truncated or has no usable Procfile", async (host) => {
