@@ -55,7 +55,9 @@ testOurs(
       );
       match(first, /^Sending 3 files \(3\.0 MB\) to 2 hosts: done after \d+ s$/m);
       equal(first.match(new RegExp(`^web[23] +ok .* v1 ${sums}$`, "gm"))?.length, 2, first);
-      const screen = await type("script -qec 'serf rollout -retain -file=config deploy v2' /dev/null");
+      const screen = await type(
+        "script -qec 'serf rollout -retain -file=config -drop=app -drop=empty deploy v2' /dev/null",
+      );
       match(screen, /Sending config \(6 B\) to 2 hosts {2}\u2588{10} {2}\d+ s\r\n[^]*web2/);
       match(
         await type("serf rollback deploy"),
@@ -105,14 +107,14 @@ testOurs(
 
       match(await type("serf rollout -file config empty deploy v3", 1), /-file takes one path/);
       match(
-        await type("bash -c 'serf rollout -dry-run -file=<(echo 1) -file=b=<(echo 2) deploy v3'"),
+        await type("bash -c 'serf rollout -dry-run -keep-files -file=<(echo 1) -file=b=<(echo 2) deploy v3'"),
         /^Warning: .* named '\d+'\. To choose a name, use -file=NAME=<\(COMMAND\).*\n(?!Warning)/,
       );
       await type("serf rollout -dry-run deploy v1");
       // The agent has taken the first file when the command reads the pipe. It must not have stored it.
       // Here and below, `3>&1` keeps the pipe open until the redirected command exits.
       await type(
-        `(head -c 900000 /dev/zero; find tmp -size +500k 3>&1 > stored) | serf rollout -dry-run -file=build/app -file=b=- deploy v3`,
+        `(head -c 900000 /dev/zero; find tmp -size +500k 3>&1 > stored) | serf rollout -dry-run -keep-files -file=build/app -file=b=- deploy v3`,
       );
       equal(await type("cat stored"), "");
       // The command has opened all files when it reads the pipe. It reads `changing` after that.

@@ -5,11 +5,17 @@ import type { AgentCase } from "../interop/parity/start_runner.ts";
 export const CORRECTIONS: Differences = {
   commands: [...RUNS.commands],
   starts: [...RUNS.starts],
-  records: [...RUNS.records],
+  records: [...RUNS.records, [
+    "An agent without a snapshot warns about its configured key from the switch on, not only after its removal.",
+    /"x":"The configuration still has (?:an old|the removed) key\. [^"]*"/,
+    "",
+  ]],
 };
 
 /** The help of these flags shows a corrected default. Each entry has the released form, the new form, and the reason. */
-export const CORRECTED_FLAGS: readonly (readonly [before: string, now: string, why: string])[] = [];
+export const CORRECTED_FLAGS: readonly (readonly [before: string, now: string, why: string])[] = [
+  ["-access=open", "-access=group", "A new cluster restricts access by default."],
+];
 
 /** Agents that start or end otherwise than those of the released version, and the reason. */
 export const CORRECTED_STARTS: readonly (readonly [why: string, agentCase: AgentCase])[] = [];

@@ -1,5 +1,4 @@
 /** Notices a gzip or tar stream that stops early. Nothing else shows that the program which wrote to a pipe has died. */
-import process from "node:process";
 import type { Gunzip } from "node:zlib";
 import { TarEnd } from "../../base/tar_end.ts";
 

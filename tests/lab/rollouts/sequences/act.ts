@@ -89,7 +89,7 @@ export function leftBy({ runs, before }: Act): Version[] {
 /** The words after `serf rollback`, if the output suggests such a command. Of one for each group, this is the first. */
 export function adviceOf({ output }: Pick<Act, "output">): string[] | undefined {
   const words = output.flatMap((line) => /run: serf rollback (.*)$/.exec(line)?.[1] ?? []).at(-1);
-  return words?.split(" && ")[0].split(" ").map((word) => word.replaceAll("'", ""));
+  return words?.replace(/ && .*/, "").split(" ").map((word) => word.replaceAll("'", ""));
 }
 
 /** Such as `v2 v1, retained v2`: the version that each live host has begun last. */
