@@ -4,6 +4,7 @@ import { printableText } from "../base/printable.ts";
 import type { ClientPlatform } from "../platform/platform.ts";
 import { AdviceWatch } from "./advice_watch.ts";
 import { argumentWarnings, harmfulMistake } from "./argument_check.ts";
+import { CommandResult } from "./command_result.ts";
 import { flagErrorLine, strayFlagLine } from "./flag_error_line.ts";
 import { FlagError, ParsedFlags, parseFlags } from "./flags.ts";
 import { type CommandSpec, renderHelp } from "./help.ts";
@@ -20,6 +21,7 @@ export interface Command<P extends ClientPlatform = ClientPlatform> {
 export interface CommandContext<P extends ClientPlatform = ClientPlatform> {
   readonly platform: P;
   readonly flags: ParsedFlags;
+  readonly result: CommandResult;
 }
 
 /** Thrown by a command that fails. The message is printed to standard output, as in HashiCorp's Serf. */
@@ -40,13 +42,15 @@ export interface CommandStyle {
   readonly failureCode?: number;
   /** True if suggested commands already include `-cluster` where needed. See advice_watch.ts. @default false */
   readonly namesCluster?: boolean;
+  /** True if `-format=json` also applies to failures. HashiCorp's commands print them as text. @default false */
+  readonly hasJsonFailures?: boolean;
 }
 
 /** Creates a command that parses its flags, calls `body`, and prints errors. @param body returns the exit code. */
 export function defineCommand<P extends ClientPlatform = ClientPlatform>(
   spec: CommandSpec,
   body: (context: CommandContext<P>) => Promise<number>,
-  { outputPrefix = "", failureCode = 1, namesCluster = false }: CommandStyle = {},
+  { outputPrefix = "", failureCode = 1, namesCluster = false, hasJsonFailures = false }: CommandStyle = {},
 ): Command<P> {
   // Control characters are escaped, because an error message can contain text from another host.
   const say = (platform: P, text: string) => platform.ui.out(`${outputPrefix}${printableText(text)}\n`);
@@ -59,18 +63,28 @@ export function defineCommand<P extends ClientPlatform = ClientPlatform>(
       let platform = host;
       let advice: AdviceWatch | undefined;
       let flags: ParsedFlags | undefined;
+      let result: CommandResult | undefined;
       try {
         flags = parseFlags(spec.flags, args, spec.payloads);
         advice = namesCluster ? undefined : AdviceWatch.of(flags.text("cluster"), host.ui);
         if (advice !== undefined) platform = { ...host, ui: advice.ui };
+        result = new CommandResult(platform.ui, flags.text("format") === "json");
         const fault = harmfulMistake(spec, flags, platform.files);
         if (fault !== undefined) throw new CommandFailure(`Error: ${fault}`);
-        for (const warning of argumentWarnings(spec, flags)) platform.ui.err(`Warning: ${warning}\n`);
-        return await body({ platform, flags });
+        for (const warning of argumentWarnings(spec, flags)) result.warn(warning);
+        return await body({ platform, flags, result });
       } catch (error) {
         const line = error instanceof FlagError
           ? flagErrorLine(spec, error)
           : error instanceof UsageFailure && strayFlagLine(spec, flags!, error.message);
+        const isExpected = error instanceof FlagError || error instanceof UsageFailure ||
+          error instanceof CommandFailure;
+        if (!isExpected) throw error;
+        if (hasJsonFailures && (flags ? flags.text("format") === "json" : asksForJson(args))) {
+          result ??= new CommandResult(platform.ui, true);
+          result.explain(line || error.message || `Invalid arguments. Run 'serf ${spec.name} -h'`);
+          return result.end(failureCode, {}, "error");
+        }
         if (line) {
           platform.ui.err(`${line}\n`);
         } else if (error instanceof FlagError) {
@@ -80,10 +94,8 @@ export function defineCommand<P extends ClientPlatform = ClientPlatform>(
         } else if (error instanceof UsageFailure) {
           if (error.message !== "") platform.ui.out(`${error.message}\n\n`);
           say(platform, renderHelp(spec));
-        } else if (error instanceof CommandFailure) {
-          say(platform, error.message);
         } else {
-          throw error;
+          say(platform, error.message);
         }
         return failureCode;
       } finally {
@@ -91,6 +103,12 @@ export function defineCommand<P extends ClientPlatform = ClientPlatform>(
       }
     },
   };
+}
+
+/** For a command line that could not be parsed. A request for help still gets the help. */
+function asksForJson(args: readonly string[]): boolean {
+  const line = ` ${args.join(" ")} `;
+  return / --?format[= ]json /.test(line) && !/ --?h(?:elp)? /.test(line);
 }
 
 /**

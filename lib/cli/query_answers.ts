@@ -4,7 +4,8 @@ import type { Ui } from "../platform/platform.ts";
 import type { QueryRecord } from "../rpc/messages.ts";
 import type { RpcClient } from "../rpc/rpc_client.ts";
 import { decodeText } from "../wire/text.ts";
-import { goJson, printable } from "./output.ts";
+import { goJson } from "./go_json.ts";
+import { printable } from "./output.ts";
 
 export type AskedQuery = Parameters<RpcClient["query"]>[0];
 
@@ -42,7 +43,7 @@ export class TextAnswers {
     );
   }
 
-  onEnd(): void {
+  onEnd(_lost: QueryRecord["lost"]): void {
     if (this.question.requestAck) this.#say(`Total Acks: ${this.#acks}\n`);
     this.#say(`Total Responses: ${this.#responses}\n`);
   }
@@ -68,8 +69,11 @@ export class JsonAnswers {
     else if (type === "response") this.#responses.set(from, decodeText(payload, 0, payload.length));
   }
 
-  onEnd(): void {
+  /** @param lost why members gave no response. HashiCorp's output has no such field, so it is omitted if empty. */
+  onEnd(lost: QueryRecord["lost"]): void {
     const acks = this.#acks.length === 0 ? null : this.#acks;
-    this.ui.out(goJson({ Acks: acks, Responses: this.#responses }) + "\n");
+    this.ui.out(
+      goJson({ Acks: acks, Responses: this.#responses, ...lost?.size ? { Lost: lost } : {} }) + "\n",
+    );
   }
 }

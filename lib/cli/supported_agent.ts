@@ -12,6 +12,11 @@ export const UNSUPPORTED_TEXT = "this agent does not support the command, so not
 
 const NEW_FLAGS_SINCE = "2.0.0";
 
+/** False for the previous release, which closes the connection after a command that it lacks. */
+export function isCurrentAgent({ version }: AgentReport): boolean {
+  return !isBefore(version, NEW_FLAGS_SINCE);
+}
+
 /** Like {@linkcode orFail}, for an RPC command that HashiCorp's agents lack. */
 export function orFailIfUnsupported<T>(prefix: string, work: Promise<T>): Promise<T> {
   return orFail(

@@ -28,6 +28,7 @@ import { RolloutTarget } from "./host/target.ts";
 import { Leader, type RolloutHistory } from "./leader/leader.ts";
 import type { LeaderContext } from "./fleet/leader_context.ts";
 import type { Rollout } from "./leader/rollout.ts";
+import type { Announcement, StartingCommand } from "./leader/starting_commands.ts";
 import { GrantedLeases } from "./leases/granted_leases.ts";
 import type { RetainedEntry } from "../retained/entry.ts";
 import type { RollbackRequest, RolloutRequest } from "./model/request.ts";
@@ -40,7 +41,9 @@ import { recordOfDelivery } from "./records/migrations.ts";
 import { awayTimes, type NameRecord } from "./records/record.ts";
 import { Records, type RecordStorage } from "./records/records.ts";
 import { checkDeployable, RetainedValues } from "../retained/retained_values.ts";
+import type { StopOthers } from "./rollback_plan/rollback_settings.ts";
 import { type DiskReport, HostReport } from "./status/host_report.ts";
+import { StopAnswers } from "./status/stop_answers.ts";
 import type { Survey } from "./status/survey.ts";
 import { SurveyAnswers } from "./status/survey_answers.ts";
 
@@ -116,8 +119,10 @@ export class Deployments implements RunAdmitter {
       awayMs,
     };
     this.#leader = new Leader(context, options.logger, options.history);
-    new RolloutTarget(cluster, host, this.#state, this.#deployer, this.#leases, heard).serve();
-    new SurveyAnswers(cluster, host, this.#state, this.#leader, this.#leases, heard).serve();
+    const target = new RolloutTarget(cluster, host, this.#state, this.#deployer, this.#leases, heard);
+    target.serve();
+    new SurveyAnswers(cluster, host, this.#state, this.#leader, heard).serve();
+    new StopAnswers(cluster, host, this.#state, this.#leader, this.#leases, target.process).serve();
     this.survey = once(async () =>
       new (await import("./status/survey.ts")).Survey(cluster, this.retained.table, this.#leases)
     );
@@ -149,6 +154,12 @@ export class Deployments implements RunAdmitter {
     return this.#hostReport.inspectDisk();
   }
 
+  /** See {@linkcode Leader.announce}. @throws {Error} if the name is invalid. */
+  async announce(command: Announcement): Promise<StartingCommand> {
+    checkDeployable(this.#options.serf, command.name);
+    return await this.#leader.announce(command);
+  }
+
   /** Plans a rollout by querying the members, but does not start it. @throws {Error} if the request is invalid. */
   async plan(request: RolloutRequest, upload?: CommandUpload): Promise<Rollout> {
     const { name, payload, retain } = request;
@@ -165,8 +176,8 @@ export class Deployments implements RunAdmitter {
   async planRollback(request: RollbackRequest, upload?: CommandUpload): Promise<Rollout> {
     const { name, dryRun, user = "" } = request;
     checkDeployable(this.#options.serf, name);
-    const stop = async (targets: readonly string[] | undefined) =>
-      !dryRun && await (await this.survey()).stopOn(targets, name, user);
+    const stop: StopOthers = async (targets, stamp) =>
+      dryRun ? undefined : await (await this.survey()).stopOn(targets, name, user, stamp);
     return await this.#leader.planRollback(request, upload, stop);
   }
 
@@ -205,6 +216,7 @@ export class Deployments implements RunAdmitter {
   stop(): void {
     this.files.close();
     this.#deployer.close();
+    this.#leases.close();
     this.#records.close();
     this.retained.close();
     this.#options.extras.close();

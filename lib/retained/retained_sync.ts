@@ -72,7 +72,7 @@ export class RetainedSync {
     extension.onDigest = (member, digest) => {
       const isEqual = digest === 0 || digest === table.digest;
       if (isEqual && this.#isSettled) this.#onSynced();
-      if (!isEqual && this.#pulling.size === 0) void this.#pull(member);
+      if (!isEqual && this.#pulling.size === 0) void this.pull(member);
     };
     calls.serve(PULL, ({ keys }) => ({ entries: this.#missing(new Set(keys)), isSettled: this.#isSettled }));
     calls.serve(PUSH, ({ entries }) => {
@@ -115,12 +115,12 @@ export class RetainedSync {
     if (open.length === 0 && !isAlone(roster)) return this.#onSynced();
     if (this.isKnown) return this.#listener.onKnown();
     const next = this.#rotated(open.filter((name) => !this.#pulling.has(name)));
-    for (const name of next.slice(0, PULLS_MAX - this.#pulling.size)) void this.#pull(name);
+    for (const name of next.slice(0, PULLS_MAX - this.#pulling.size)) void this.pull(name);
     this.#peers.clock.arm(this.#timer, PULL_INTERVAL_MS);
   }
 
   /** Fetches missing entries from a peer, until a reply contains nothing new. */
-  async #pull(member: string): Promise<void> {
+  async pull(member: string): Promise<void> {
     const { calls } = this.#peers;
     const ask = () =>
       calls.ask(member, PULL, { keys: this.#table.entries.map(({ revision }) => hashRevision(revision)) });

@@ -118,6 +118,11 @@ export class RetainedValues {
     this.#sync.requestSync();
   }
 
+  /** Fetches the entries that this member lacks. */
+  pullFrom(member: string): Promise<void> {
+    return this.#sync.pull(member);
+  }
+
   list(): RetainedValue[] {
     return this.table.values.map(({ name, payload, from, atMs }) => ({ name, payload, from, atMs }))
       .sort((a, b) => compareBytewise(a.name, b.name));

@@ -1,6 +1,7 @@
 /** Handles the RPC commands for rollouts and retained values (events that are kept for hosts that missed them). */
 import type { CommandUpload } from "../deploy/file_sets/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
+import type { Announcement, StartingCommand } from "../deploy/leader/starting_commands.ts";
 import { versionOf } from "../retained/payload_version.ts";
 import type { RolloutPlan } from "../deploy/model/progress.ts";
 import { PIECE_BYTES } from "../transfer/file_set.ts";
@@ -14,9 +15,12 @@ class DeployAttachment implements SessionAttachment {
   rollout: Rollout | undefined = undefined;
   /** The files for the client's next or most recent rollout. */
   upload: CommandUpload | undefined = undefined;
+  /** Set from the command's first request until its rollout starts. */
+  command: StartingCommand | undefined = undefined;
+  isClosed = false;
 
   get isBusy(): boolean {
-    return this.rollout !== undefined || this.upload !== undefined;
+    return this.rollout !== undefined || this.upload !== undefined || this.command !== undefined;
   }
 
   /** The memory used by the upload, in bytes. An active upload buffers one piece of a file at a time. */
@@ -24,7 +28,20 @@ class DeployAttachment implements SessionAttachment {
     return this.upload?.isOver === false ? PIECE_BYTES : 0;
   }
 
+  /** @throws {Error} if the command was cancelled. */
+  checkCommand(): void {
+    const why = this.command?.why;
+    if (why) throw new Error(`${why} before it reached any host`);
+  }
+
+  endCommand(): void {
+    this.command?.end();
+    this.command = undefined;
+  }
+
   close(): void {
+    this.isClosed = true;
+    this.endCommand();
     this.rollout?.abandon();
     this.upload?.close();
   }
@@ -36,6 +53,11 @@ function attachmentOf(session: RpcSession): DeployAttachment {
 }
 
 export const DEPLOY_HANDLERS = {
+  async "rollout-begin"(session, { payload, ...command }) {
+    await announce(session, { ...command, version: payload === undefined ? undefined : versionOf(payload) });
+    return true;
+  },
+
   async "upload-begin"(session, { files, ...rollout }) {
     session.context.backend.deployments.files.checkPrivate();
     await beginUpload(session, rollout).announce(files);
@@ -43,6 +65,7 @@ export const DEPLOY_HANDLERS = {
   },
 
   async upload(session, { name, content }) {
+    attachmentOf(session).checkCommand();
     const { upload } = attachmentOf(session);
     if (upload?.isOver !== false) throw new Error("no upload is in progress on this connection");
     await upload.append(name, content);
@@ -51,6 +74,10 @@ export const DEPLOY_HANDLERS = {
 
   async rollout(session, request) {
     const attachment = attachmentOf(session);
+    if (!request.dryRun && attachment.command?.name !== request.name) {
+      await announce(session, { ...request, version: versionOf(request.payload) });
+    }
+    attachment.checkCommand();
     const upload = attachment.upload?.isOver ? undefined : attachment.upload;
     if (upload?.isDryRun && !request.dryRun) throw new Error("the files were sent for a dry run");
     const sent = { ...request, namedFiles: upload?.names };
@@ -62,16 +89,21 @@ export const DEPLOY_HANDLERS = {
     return await plan(session, request.dryRun, (deployments) => deployments.plan({ ...sent, files }));
   },
 
-  rollback(session, request) {
+  async rollback(session, request) {
+    if (!request.dryRun) await announce(session, { ...request, version: undefined, isRollback: true });
     const upload = request.keepFiles ? beginUpload(session, request) : undefined;
-    return plan(session, request.dryRun, (deployments) => deployments.planRollback(request, upload));
+    return await plan(session, request.dryRun, (deployments) => deployments.planRollback(request, upload));
   },
 
   async "rollout-progress"(session, { known, stop, id }) {
-    const rollout = await session.context.backend.deployments.rollout(id) ?? attachmentOf(session).rollout;
+    const attachment = attachmentOf(session);
+    const rollout = await session.context.backend.deployments.rollout(id) ?? attachment.rollout;
     if (rollout === undefined) throw new Error("no rollout has been planned on this connection");
+    const command = rollout === attachment.rollout ? attachment.command : undefined;
+    if (command?.why) rollout.dismiss(command.why);
+    if (command !== undefined) attachment.endCommand();
     if (stop) rollout.stop();
-    rollout.start();
+    rollout.start(command?.requestedMs);
     return rollout.progress(known);
   },
 
@@ -100,6 +132,15 @@ export const DEPLOY_HANDLERS = {
   "retained-delete": ({ context }, name) => context.backend.deployments.retained.delete(name),
 } satisfies Partial<Handlers>;
 
+/** Begins a new command, ending the session's previous one. */
+async function announce(session: RpcSession, announced: Announcement): Promise<void> {
+  const attachment = attachmentOf(session);
+  const command = await session.context.backend.deployments.announce(announced);
+  attachment.endCommand();
+  attachment.command = command;
+  if (attachment.isClosed) attachment.endCommand();
+}
+
 /** Starts a new upload, closing the session's previous one. */
 function beginUpload(
   session: RpcSession,
@@ -122,7 +163,10 @@ async function plan(
 ): Promise<RolloutPlan> {
   const attachment = attachmentOf(session);
   attachment.rollout?.abandon();
-  const rollout = await make(session.context.backend.deployments);
+  const rollout = await make(session.context.backend.deployments).catch((error) => {
+    if (!isDryRun) attachment.endCommand();
+    throw error;
+  });
   attachment.rollout = isDryRun ? undefined : rollout;
   return rollout.plan;
 }

@@ -68,10 +68,12 @@ export interface RpcBackend {
    * returns messages to show the user. An empty `targets` list selects all services.
    */
   readonly hostServices: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
-  readonly deployments: Pick<Deployments, "forget" | "plan" | "planRollback" | "rollout" | "survey"> & {
-    readonly retained: Pick<RetainedValues, "list" | "send" | "delete">;
-    readonly files: Pick<Deployments["files"], "upload" | "checkPrivate">;
-  };
+  readonly deployments:
+    & Pick<Deployments, "announce" | "forget" | "plan" | "planRollback" | "rollout" | "survey">
+    & {
+      readonly retained: Pick<RetainedValues, "list" | "send" | "delete">;
+      readonly files: Pick<Deployments["files"], "upload" | "checkPrivate">;
+    };
   /** Reloads the config files. Resolves even if the agent rejects the new config. */
   reload(): Promise<ReloadResult>;
   /** Returns statistics, grouped by section. Unchanged section objects are reused across calls. */

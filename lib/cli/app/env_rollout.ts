@@ -1,5 +1,6 @@
 /** Changes an application's environment variables, by rolling out its running version with an edited `.env`. */
 import { editEnvFile, type VariableChanges } from "../../app/variables.ts";
+import { encodeText } from "../../base/byte_text.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { ENV_FILE, SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
@@ -10,7 +11,7 @@ import { versionText } from "../../deploy/model/run_text.ts";
 import { identityOf, meantBy } from "../../deploy/model/version_identity.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
-import { leadUploadedRollout, type Request } from "../deploy/lead_rollout.ts";
+import { announce, leadUploadedRollout, type Request } from "../deploy/lead_rollout.ts";
 import { readRequest } from "../deploy/option_flags.ts";
 import { printable } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
@@ -36,7 +37,10 @@ export function rollOutChanges(
   const { ui } = context.platform;
   const { name } = app;
   return withClient(context, async (client) => {
-    await requireSupportedAgent(client, "Error querying agent");
+    const agent = await requireSupportedAgent(client, "Error querying agent");
+    // A version stands for its payload. The other hosts must have the same one.
+    const version = agent.deployed?.find((each) => each.name === name)?.version ?? "";
+    await announce(client, agent, { ...readRequest(context), name, payload: encodeText(version) });
     const run = await sharedRun(context, client, name);
     const base = {
       ...readRequest(context),

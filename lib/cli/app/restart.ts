@@ -9,9 +9,8 @@ import { absentTexts, planExitCode } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
-import { decodeText } from "../../wire/text.ts";
 import { type CommandContext, orFail } from "../command.ts";
-import { leadRollout } from "../deploy/lead_rollout.ts";
+import { announce, leadUploadedRollout } from "../deploy/lead_rollout.ts";
 import { readRequest } from "../deploy/option_flags.ts";
 import { printable, readFormat } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
@@ -23,23 +22,23 @@ import { withRestartHints } from "./restart_hints.ts";
 const PLAN_ERROR = "Error planning the restart";
 
 export function restart(context: CommandContext, name: string): Promise<number> {
-  const { flags, platform } = context;
-  const isText = readFormat(flags) === "text";
+  const { flags, result } = context;
+  readFormat(flags);
   parseAppName(name);
   return withClient(context, async (client) => {
-    await requireSupportedAgent(client, "Error querying agent");
+    const asked = { ...readRequest(context), name };
+    await announce(client, await requireSupportedAgent(client, "Error querying agent"), asked);
     const { run, selection } = await planRestart(context, client, name);
-    const payload = payloadIn(run);
-    const verb = flags.bool("dry-run") ? "Would restart" : "Restarting";
-    if (isText) {
-      platform.ui.out(printable`${verb} ${name} ${versionText(run)} on ${listNames(selection.targets)}\n`);
-    }
+    const verb = asked.dryRun ? "Would restart" : "Restarting";
+    result.say(printable`${verb} ${name} ${versionText(run)} on ${listNames(selection.targets)}`);
     // Name the hosts explicitly. A host that joins or returns in the meantime may need a different version.
-    const pinned = { "keep-files": true, node: [...selection.targets], tag: [] };
-    const args = [name, decodeText(payload, 0, payload.length)];
-    const code = await leadRollout({ platform, flags: flags.with(pinned, args), reword: withRestartHints });
-    for (const text of absentTexts(selection)) platform.ui.err(printable`${text}\n`);
-    return code || planExitCode(selection);
+    const pinned = { keepFiles: true, filterNodes: selection.targets, filterTags: new Map<string, string>() };
+    const finalCode = (code: number) => {
+      for (const text of absentTexts(selection)) result.explain(text);
+      return code || planExitCode(selection);
+    };
+    const request = { ...asked, ...pinned, payload: payloadIn(run) };
+    return await leadUploadedRollout({ ...context, reword: withRestartHints, finalCode }, client, request);
   });
 }
 

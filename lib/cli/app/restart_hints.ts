@@ -34,6 +34,5 @@ function reword(text: string): string {
   return text
     .replace(/; -(?:observe sets|wait limits) this| until -wait expires/, "")
     .replace(/-wait=(\S+) ends the wait/, "the wait ends after $1")
-    .replace("after -wait=", "after waiting ")
-    .replace("-min-healthy=0", "'serf rollout -keep-files' with $&");
+    .replace("after -wait=", "after waiting ");
 }

@@ -37,10 +37,10 @@ const ACTIONS: ReadonlyMap<string, Action> = new Map([
   ["persist", { run: persist, argsMax: Infinity }],
   ["remove", { run: remove, argsMax: 0 }],
   ["run", { run, argsMax: Infinity }],
-  ["env", { run: env, argsMax: Infinity, flags: ["dry-run", "unset"] }],
+  ["env", { run: env, argsMax: Infinity, flags: ["dry-run", "min-healthy", "unset"] }],
   ["logs", { run: logs, argsMax: 1, flags: ["exclude", "f", "follow", "n", "node", "since"] }],
   ["status", { run: status, argsMax: 0, flags: ["format", "wide"] }],
-  ["restart", { run: restart, argsMax: 0, flags: ["dry-run", "format", "node", "tag"] }],
+  ["restart", { run: restart, argsMax: 0, flags: ["dry-run", "format", "min-healthy", "node", "tag"] }],
   // These two actions are internal. Only the scripts and units that `add` generates use them.
   ["call", { run: call, argsMax: 2 }],
   ["serve", { run: serve, argsMax: Infinity }],
@@ -106,6 +106,12 @@ const OWN_FLAGS = [
     "=DOMAIN",
     "With 'add', the 'Host' header that HTTP health checks send. The value is remembered until you pass a " +
       "new one. Pass an empty value to clear it.",
+  ),
+  flag(
+    "min-healthy",
+    "text",
+    "=auto",
+    "With 'env' and 'restart', the number or percentage of hosts that must stay healthy, as in 'serf rollout'.",
   ),
   flag(
     "n",
@@ -202,7 +208,7 @@ export default defineCommand<Platform>({
   } catch (error) {
     throw error instanceof AppError ? new CommandFailure(error.message, { cause: error }) : error;
   }
-});
+}, { hasJsonFailures: true });
 
 /** @throws {AppError} if the application name is invalid. */
 function tooManyArguments(action: string, app: string, args: readonly string[]): CommandFailure {

@@ -7,8 +7,9 @@ import { runText, versionText } from "../../deploy/model/run_text.ts";
 import { identityOf, labelField } from "../../deploy/model/version_identity.ts";
 import { deployedLines, takenBackLines } from "../deploy/deployed_text.ts";
 import { flag } from "../flags.ts";
+import { goJson, type JsonValue } from "../go_json.ts";
 import { orFailIfUnsupported } from "../supported_agent.ts";
-import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
+import { printable, readFormat } from "../output.ts";
 import { paintFor, quotedLines } from "../paint.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
@@ -63,7 +64,7 @@ export default defineCommand({
         ? list(context, client, name, withHistory)
         : printLog(context, client, name, member),
   );
-});
+}, { hasJsonFailures: true });
 
 async function list(
   { flags, platform }: CommandContext,

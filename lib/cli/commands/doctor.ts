@@ -12,8 +12,9 @@ import { hashicorpReport, withEitherAgent } from "../diagnostics/agent_reports.t
 import { doctorText, linksText } from "../diagnostics/doctor_text.ts";
 import { foreignDiagnosis } from "../diagnostics/foreign_diagnosis.ts";
 import { showConfigError } from "../diagnostics/stopped_service.ts";
+import { goJson, type JsonValue } from "../go_json.ts";
 import { paintFor } from "../paint.ts";
-import { goJson, type JsonValue, readFormat } from "../output.ts";
+import { readFormat } from "../output.ts";
 import { connectToAgent, FORMAT_FLAG, isAbsence, RPC_FLAGS } from "../rpc_options.ts";
 import { type CopyResults, tryCopies, withCopyResults } from "../diagnostics/published_copies.ts";
 

@@ -4,8 +4,9 @@ import { CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
 import { withEitherAgent } from "../diagnostics/agent_reports.ts";
 import { historyText } from "../diagnostics/history_text.ts";
+import { goJson, type JsonValue } from "../go_json.ts";
 import { paintFor } from "../paint.ts";
-import { goJson, type JsonValue, readFormat } from "../output.ts";
+import { readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 
 export default defineCommand({

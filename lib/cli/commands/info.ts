@@ -1,7 +1,8 @@
 /** Implements `serf info`, which prints an agent's runtime statistics. */
 import { compareBytewise, goTrim } from "../../base/go_text.ts";
 import { defineCommand, orFail } from "../command.ts";
-import { goJson, printable, readFormat } from "../output.ts";
+import { goJson } from "../go_json.ts";
+import { printable, readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withPipelinedClient } from "../rpc_options.ts";
 
 type Stats = ReadonlyMap<string, ReadonlyMap<string, string>>;

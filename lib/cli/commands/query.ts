@@ -170,7 +170,7 @@ async function show(
   await Promise.race([done, client.closed]);
   isOver = true;
   progress.stop();
-  answers.onEnd();
+  answers.onEnd(lost);
   for (const [from, why] of lost ?? []) ui.err(silenceText(from, why));
   if (flags.bool("all") !== true || members.fault === "") return 0;
   ui.err(printable`${members.fault}\n`);

@@ -7,8 +7,9 @@ import { ageText } from "../../base/human_text.ts";
 import type { RetainedValue } from "../../retained/listing.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
+import { goJson } from "../go_json.ts";
 import { orFailIfUnsupported } from "../supported_agent.ts";
-import { columnize, goJson, nameCell, printable, readFormat } from "../output.ts";
+import { columnize, nameCell, printable, readFormat } from "../output.ts";
 import { shortPayload, wholePayload } from "../deploy/retained_text.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
@@ -59,7 +60,7 @@ export default defineCommand({
       ui.out(`${lines.map((line) => ui.isTerminal ? printableLine(line) : line).join("\n")}\n`);
     }
   });
-});
+}, { hasJsonFailures: true });
 
 function rowOf(value: RetainedValue, nowMs: number): string {
   return [value.name, shortPayload(value), `from ${value.from}, ${ageText(nowMs - value.atMs)}`].map(nameCell)

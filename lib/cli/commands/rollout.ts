@@ -28,7 +28,7 @@ export default defineCommand({
     "version.",
     "The exit code is 1 if any target failed or never began deploying. It is 2 if all targets succeeded " +
     "but some selected members could not take part. This happens when a member is down, doesn't answer, or " +
-    "runs HashiCorp's agent. If you press Ctrl-C, the command starts no more deployments and waits for " +
+    "runs HashiCorp's agent. It is also 2 if the rollout could not replace a retained version by default. If you press Ctrl-C, the command starts no more deployments and waits for " +
     "those in progress.",
   ],
   flags: [
@@ -40,7 +40,12 @@ export default defineCommand({
       "Follow the rollout with this name. If none is running, show the most recent one. The command exits " +
         "with that rollout's exit code.",
     ),
-    flag("stop", "bool", "", "Stop all rollouts with this name, no matter which member started them."),
+    flag(
+      "stop",
+      "bool",
+      "",
+      "Stop all rollouts with this name, no matter which member started them. The exit code is 2 if a member doesn't answer.",
+    ),
     flag(
       "kill",
       "bool",
@@ -55,7 +60,7 @@ export default defineCommand({
   const { flags } = context;
   if (flags.bool("kill") && !flags.bool("stop")) throw new CommandFailure("-kill requires -stop");
   return flags.bool("stop") || flags.bool("watch") ? reachOther(context) : leadRollout(context);
-});
+}, { hasJsonFailures: true });
 
 function reachOther(context: CommandContext): Promise<number> {
   const { flags } = context;

@@ -17,7 +17,7 @@ import type { TrialReport } from "../../sim/experiments/trial_report.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
-import { goJson, type JsonValue } from "../output.ts";
+import { goJson, type JsonValue } from "../go_json.ts";
 
 /** The interval between progress lines. */
 const PROGRESS_MS = 5_000;

@@ -4,10 +4,11 @@ import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
 import { withEitherAgent } from "../diagnostics/agent_reports.ts";
+import { goJson, type JsonValue } from "../go_json.ts";
 import { paintFor } from "../paint.ts";
 import { statusText } from "../diagnostics/status_text.ts";
 import { hashicorpQuestions, OWN_QUESTIONS, type Questions, watchStatus } from "../diagnostics/watch.ts";
-import { goJson, type JsonValue, readFormat } from "../output.ts";
+import { readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 
 /** Prints the state of the cluster and its members. This output is for people; scripts use `serf members`. */

@@ -9,9 +9,8 @@ import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { RpcError } from "../../rpc/rpc_error.ts";
 import { sleep } from "../../support/timing.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
-import { readFormat } from "../output.ts";
 import { connectToAgent } from "../rpc_options.ts";
-import { autoRollbackText, type RollbackPreview, takingBackText } from "./advice_text.ts";
+import { type RollbackPreview, sayAutoRollback, sayTakingBack } from "./advice_text.ts";
 import type { SentRequest } from "./option_flags.ts";
 import { ProgressScreen } from "./progress_screen.ts";
 
@@ -33,6 +32,8 @@ export interface RolloutContext extends CommandContext {
   readonly reword?: (progress: RolloutProgress) => RolloutProgress;
   /** Returns the command's last line, if it has its own. `back` and `plan` belong to the automatic rollback. */
   readonly closingNote?: (outcome: Outcome, back?: Outcome, plan?: RolloutPlan) => string | undefined;
+  /** Lets a command that has left members out report them. Gets the rollout's exit code, and returns its own. */
+  readonly finalCode?: (exitCode: number) => number;
 }
 
 export class RolloutFollower {
@@ -54,8 +55,7 @@ export class RolloutFollower {
   }
 
   async follow(plan: RolloutPlan): Promise<Followed> {
-    const { platform, flags } = this.#context;
-    const screen = new ProgressScreen(platform, readFormat(flags) === "text");
+    const screen = new ProgressScreen(this.#context);
     const followed = { plan, results: [] };
     const end = await Promise.race([this.#abandoned.promise, this.#poll(followed, screen)]).finally(() =>
       screen.close()
@@ -96,7 +96,7 @@ export class RolloutFollower {
     followed: { plan: RolloutPlan; readonly results: HostResult[] },
     screen: ProgressScreen,
   ): Promise<RolloutEnd> {
-    const { platform: { clock, ui }, flags } = this.#context;
+    const { platform: { clock }, result } = this.#context;
     const { results } = followed;
     const isTypedRollback = followed.plan.wayBack !== undefined;
     const beganMs = clock.nowMs();
@@ -106,8 +106,9 @@ export class RolloutFollower {
       followed.plan = progress.plan ?? followed.plan;
       results.push(...progress.results);
       const { targets, current, wayBack } = followed.plan;
-      if (isFirst && wayBack !== undefined && readFormat(flags) === "text") {
-        ui.out(`${isTypedRollback ? takingBackText(wayBack) : autoRollbackText(followed.plan)}\n`);
+      if (isFirst && wayBack !== undefined) {
+        if (isTypedRollback) sayTakingBack(result, wayBack);
+        else sayAutoRollback(result, followed.plan);
       }
       screen.expect(targets);
       screen.show(

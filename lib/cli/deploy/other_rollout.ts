@@ -12,10 +12,11 @@ import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { sleep } from "../../support/timing.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { orFailIfUnsupported } from "../supported_agent.ts";
-import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
+import { printable } from "../output.ts";
 import { POLL_MS_MAX } from "./follow_rollout.ts";
 import { ProgressScreen } from "./progress_screen.ts";
 import { requesterOf } from "./requester.ts";
+import { reasonsOf } from "./rollout_text.ts";
 
 /** @returns the rollout's exit code. A rollout that was rolled back automatically counts as a failure. */
 export async function watchRollout(
@@ -23,25 +24,26 @@ export async function watchRollout(
   client: RpcClient,
   name: string,
 ): Promise<number> {
-  const { ui } = context.platform;
-  const isText = readFormat(context.flags) === "text";
+  const { platform: { ui }, result } = context;
   const deployed = await orFailIfUnsupported(
     "Error querying agent",
     client.ask("deployed", { name, withHistory: false }),
   );
-  const [found] = deployed.rollouts;
-  if (found === undefined) throw noRollout(name, absentTexts(deployed));
+  const found = deployed.recordedRollout ?? deployed.rollouts[0];
+  if (found === undefined) throw new CommandFailure(noRolloutText(name, absentTexts(deployed)));
   ui.err(headText(found));
-  const view = await followToEnd(context, client, found);
+  const view = await followToEnd(context, found, found === deployed.recordedRollout ? undefined : client);
   const { autoRollback } = view;
-  if (autoRollback !== undefined && isText) {
-    ui.out(printable`Taking it back. Going to ${versionText(autoRollback)}\n`);
+  if (autoRollback !== undefined) {
+    result.say(printable`Taking it back. Going to ${versionText(autoRollback)}`);
   }
-  const rollback = autoRollback && await followToEnd(context, client, { ...view, id: autoRollback.id });
-  if (!isText) {
-    ui.out(`${goJson({ ...view, ...rollback && { autoRollback: rollback } } as unknown as JsonValue)}\n`);
-  }
-  return view.rollback === "automatic" ? 1 : view.end!.exitCode;
+  const rollback = autoRollback && await followToEnd(context, { ...view, id: autoRollback.id }, client);
+  const isAutomatic = view.rollback === "automatic";
+  if (isAutomatic) result.addReason("The rollout failed, and was rolled back automatically");
+  return result.end(isAutomatic ? 1 : view.end!.exitCode, {
+    ...view,
+    ...rollback && { autoRollback: rollback },
+  });
 }
 
 function headText(view: RolloutView): string {
@@ -58,20 +60,27 @@ function headText(view: RolloutView): string {
   }\n`;
 }
 
-/** Shows a rollout's progress, followed by its summary. @returns the final view, with all results. */
+/**
+ * Shows a rollout's progress, followed by its summary.
+ * @param client undefined if `found` comes from the hosts' records, so that there is no leader to ask.
+ * @returns the final view, with all results.
+ */
 async function followToEnd(
   context: CommandContext,
-  client: RpcClient,
   found: RolloutView,
+  client: RpcClient | undefined,
 ): Promise<RolloutView> {
-  const { ui } = context.platform;
-  const isText = readFormat(context.flags) === "text";
-  const screen = new ProgressScreen(context.platform, isText);
+  const { result } = context;
+  const screen = new ProgressScreen(context);
   screen.expect([...found.pending, ...[...found.results, ...found.running].map(({ member }) => member)]);
-  const view = await follow(context, client, found, screen).finally(() => screen.close());
-  const { summary, fault } = view.end!;
-  if (isText) ui.out(printable`${summary}\n`);
-  if (fault !== "") ui.err(printable`${fault}\n`);
+  if (client === undefined) screen.show(found, found.done, found.total);
+  const view = await Promise.resolve(client ? follow(context, client, found, screen) : found).finally(() =>
+    screen.close()
+  );
+  const { summary, fault, exitCode } = view.end!;
+  result.say(printableLine(summary));
+  if (exitCode !== 0) { for (const reason of reasonsOf(summary, view.results)) result.addReason(reason); }
+  if (fault !== "") result.explain(fault);
   return view;
 }
 
@@ -94,30 +103,33 @@ async function follow(
 }
 
 export async function stopRollout(
-  { flags, platform }: CommandContext,
+  { flags, platform, result }: CommandContext,
   client: RpcClient,
   name: string,
 ): Promise<number> {
   const kill = flags.bool("kill") ?? false;
   const asked = client.ask("rollout-stop", { name, kill, user: requesterOf(platform) });
   const stopped = await orFailIfUnsupported("Error stopping the rollout", asked);
-  const { leaders, killed, spared } = stopped;
-  if (leaders.length + killed.length === 0) throw noRollout(name, absentTexts(stopped));
+  const { leaders, killed, spared, silent } = stopped;
+  const isFound = leaders.length + killed.length > 0;
+  if (!isFound && silent.length === 0) throw new CommandFailure(noRolloutText(name, absentTexts(stopped)));
   const text = [
     ...leaders.length > 0 ? [`Stopped the roll-out of '${name}' on ${listNames(leaders)}`] : [],
     ...killed.length > 0 ? [`Ended the run on ${listNames(killed)}`] : [],
     ...spared.length > 0 ? [`The roll-out on ${listNames(spared)} has waited for that, and goes on`] : [],
-    ...kill ? absentTexts(stopped) : ["Running hosts finish, unless you add -kill"],
+    ...kill
+      ? absentTexts(stopped)
+      : ["Running hosts finish, unless you add -kill", ...absentTexts({ silent })],
   ].join(". ");
-  platform.ui.out(
-    `${readFormat(flags) === "json" ? goJson(stopped as unknown as JsonValue) : printableLine(text)}\n`,
-  );
-  return 0;
+  result.say(isFound ? printableLine(text) : noRolloutText(name, absentTexts(stopped)));
+  if (silent.length === 0) return result.end(0, stopped);
+  result.explain(`A rollout or run may continue on ${listNames(silent)}. Repeat the command`);
+  return result.end(2, stopped);
 }
 
-function noRollout(name: string, absent: readonly string[]): CommandFailure {
+function noRolloutText(name: string, absent: readonly string[]): string {
   const who = absent.length === 0 ? "No member" : "No member that answered";
-  return new CommandFailure(
-    printableLine([`${who} is leading a rollout of '${name}'`, ...absent, "See 'serf deployed'"].join(". ")),
+  return printableLine(
+    [`${who} is leading a rollout of '${name}'`, ...absent, "See 'serf deployed'"].join(". "),
   );
 }

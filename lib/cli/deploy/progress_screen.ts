@@ -7,6 +7,9 @@ import { printableLine } from "../../base/printable.ts";
 import { lineKey } from "../../deploy/model/log_lines.ts";
 import type { RolloutProgress, RunningHost } from "../../deploy/model/progress.ts";
 import type { Platform } from "../../platform/platform.ts";
+import type { CommandContext } from "../command.ts";
+import type { CommandResult } from "../command_result.ts";
+import { readFormat } from "../output.ts";
 import { paintFor, quotedLines } from "../paint.ts";
 import { StatusLine } from "../status_line.ts";
 import { nameWidth, progressText, resultLines } from "./rollout_text.ts";
@@ -19,6 +22,8 @@ type Steps = Pick<RolloutProgress, "results" | "running" | "waiting" | "sending"
 
 export class ProgressScreen {
   readonly #platform: Pick<Platform, "ui" | "env">;
+  readonly #result: CommandResult;
+  /** False if standard output is reserved for JSON. */
   readonly #isText: boolean;
   readonly #status: StatusLine;
   /** The last line printed for each topic. There are at most two topics per host. */
@@ -28,10 +33,10 @@ export class ProgressScreen {
   #width = 0;
   #isSent = false;
 
-  /** @param isText false if standard output is reserved for JSON. */
-  constructor(platform: Pick<Platform, "ui" | "env">, isText: boolean) {
+  constructor({ platform, flags, result }: CommandContext) {
     this.#platform = platform;
-    this.#isText = isText;
+    this.#result = result;
+    this.#isText = readFormat(flags) === "text";
     this.#status = new StatusLine(platform.ui);
   }
 
@@ -82,7 +87,7 @@ export class ProgressScreen {
     const { ui } = this.#platform;
     this.#isSent = view.isOver;
     for (const { member, failure } of view.lacking) {
-      this.tell(`step ${member}`, failure && `Warning: ${member} did not receive the files: ${failure}`);
+      if (failure !== "") this.#result.warn(`${member} did not receive the files: ${failure}`);
     }
     if (!this.#isText || !ui.isTerminal) this.tell("sending", sendingLine(view));
     else if (view.isOver) ui.out(`${printableLine(sendingBar(view))}\n`);

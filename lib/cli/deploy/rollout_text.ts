@@ -10,6 +10,8 @@ import { listNames } from "../../base/human_text.ts";
 import { type Paint, quotedLines } from "../paint.ts";
 
 const STATUS_TEXT = { ok: "ok     ", failed: "FAILED ", unknown: "UNKNOWN" } as const;
+/** How many failed hosts the reason for a failure names. */
+const REASONS_MAX = 3;
 const NAME_WIDTH_MAX = 40;
 const DETAIL_WIDTH_MIN = 24;
 
@@ -27,6 +29,7 @@ export function planLines(plan: RolloutPlan): string[] {
     [
       `Plan: ${hosts}, ${Math.min(batch, targets.length)} at a time`,
       ...absentTexts(plan),
+      ...plan.retainsByDefault ? ["It replaces the retained version"] : [],
       ...plan.fallback
         ? [
           `After a failure, it goes back to ${
@@ -52,7 +55,11 @@ export function keptText({ from, names }: NonNullable<RolloutPlan["kept"]>): str
  * Returns the warnings to show before the first host starts deploying.
  * @param outOfService the other hosts of the interrupted services, as in `web2 is drained`; "" if there are none.
  */
-export function planWarnings(plan: RolloutPlan, name: string, outOfService: string): string[] {
+export function planWarnings(
+  plan: RolloutPlan,
+  name: string,
+  outOfService: string,
+): [text: string, prefix?: string][] {
   const { withOnce, interrupted, failing, batch } = plan;
   const once = `Rollouts skip handlers that set 'once'. To run them on ${listNames(withOnce)}, send an event`;
   const secondHost = failing.length > 0
@@ -60,19 +67,33 @@ export function planWarnings(plan: RolloutPlan, name: string, outOfService: stri
     : outOfService !== ""
     ? `first bring another host back into service: ${outOfService}`
     : "run the service on a second host";
-  const outage = `Warning: no host may be left to serve ${listNames(interrupted)} during a drain` +
+  const outage = `no host may be left to serve ${listNames(interrupted)} during a drain` +
     (failing.length > 0 ? ", unless a failing host recovers first" : "") +
     `. To avoid downtime, ${batch > 1 ? "keep -batch below the number of healthy hosts" : secondHost}`;
   const restart =
     "The agent leading this rollout restarts last. The restart may kill this command, but the rollout will continue. " +
     `To see the result, run \`${shellCommand("serf rollout -watch", { name })}\``;
+  const warnings = (isDue: boolean, text: string, prefix?: string): [string, string?][] =>
+    !isDue ? [] : prefix === undefined ? [[text]] : [[text, prefix]];
   return [
-    ...plan.warnings.map((text) => `Warning: ${text}`),
-    ...withOnce.length > 0 ? [once] : [],
-    ...interrupted.length > 0 ? [outage] : [],
-    ...plan.isMinority ? [`Warning: this version will not be retained, because ${MINORITY_TEXT}`] : [],
-    ...plan.restartsLeader ? [restart] : [],
-  ].map((line) => printableLine(line));
+    ...plan.warnings.flatMap((text) => warnings(true, text)),
+    ...warnings(withOnce.length > 0, once, ""),
+    ...warnings(interrupted.length > 0, outage),
+    ...warnings(plan.isMinority, `this version will not be retained, because ${MINORITY_TEXT}`),
+    ...warnings(plan.restartsLeader, restart, ""),
+  ];
+}
+
+/**
+ * Says why a rollout did not succeed, apart from its leader's own reason.
+ * @param summary undefined if the command did not wait for the end.
+ */
+export function reasonsOf(summary: string | undefined, results: readonly HostResult[]): string[] {
+  const failures = results.filter(({ status }) => status !== "ok").slice(0, REASONS_MAX);
+  return [
+    summary ?? "The command was interrupted before the rollout ended",
+    ...failures.map(({ member, failure }) => `${member}: ${failure}`),
+  ];
 }
 
 export function nameWidth(names: readonly string[]): number {

@@ -46,7 +46,7 @@ export interface NamedInput {
 }
 
 /** Opens the files before contacting the agent, so that a wrong path fails immediately. */
-export async function openFiles({ flags, platform }: CommandContext): Promise<NamedInput[]> {
+export async function openFiles({ flags, platform, result }: CommandContext): Promise<NamedInput[]> {
   const files: NamedInput[] = [];
   for (const file of namedPaths(flags)) {
     const opened = platform.openInput(file.path).catch((error) =>
@@ -54,8 +54,8 @@ export async function openFiles({ flags, platform }: CommandContext): Promise<Na
     );
     files.push({ ...file, input: await orFail(PREFIX, opened) });
     if (!isNamedByDescriptor(file)) continue;
-    platform.ui.err(
-      printable`Warning: the handler gets ${file.path} as a file named '${file.name}'. To choose a name, use -file=NAME=<(COMMAND) or -file=NAME=-\n`,
+    result.warn(
+      `the handler gets ${file.path} as a file named '${file.name}'. To choose a name, use -file=NAME=<(COMMAND) or -file=NAME=-`,
     );
   }
   return files;

@@ -24,7 +24,7 @@ import type { Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { KeepFilesResolver } from "./keep_files_resolver.ts";
 import { exceptionsOf, scopeOf, withChanges } from "./new_origins.ts";
-import { checkChanges, checkRetention, differentSetsText } from "./refusals.ts";
+import { checkChanges, differentSetsText, unmeantRetention } from "./refusals.ts";
 import { TargetFiles } from "./target_files.ts";
 
 export class FileChoice {
@@ -81,7 +81,8 @@ export class FileChoice {
     targets: TargetFiles,
     turn: Turn | undefined,
   ): Promise<Settings> {
-    const { origins: _origins, meant: _meant, someSet: _someSet, ...bare } = asked;
+    const { origins: _origins, meant: _meant, someSet: _someSet, retentionObstacle: _obstacle, ...bare } =
+      asked;
     const { history, hosts } = targets;
     const { dropped = [], namedFiles } = bare;
     const names = [...namedFiles, ...dropped];
@@ -90,7 +91,8 @@ export class FileChoice {
     const reused = this.#reuses ? await reuseSets(this.#leader, bare, targets, named) : undefined;
     if (reused?.length === 0) return { ...bare, files: "" };
     if (reused !== undefined && reused.length > 1) {
-      return { ...bare, files: "", someSet: reused[0]!.files, meant: [named] };
+      const retentionObstacle = "the hosts have different files, and only one set can be retained";
+      return { ...bare, files: "", someSet: reused[0]!.files, meant: [named], retentionObstacle };
     }
 
     const settings = kept?.settings ?? (reused ? { ...bare, files: reused[0]!.files } : bare);
@@ -112,8 +114,15 @@ export class FileChoice {
     }));
     const meant = [...own, ...kept?.grants ?? []];
     checkChanges(settings, hosts.map((host) => ({ host, next, files: unmeantFiles(host, next, meant) })));
-    if (settings.retain) await checkRetention(targets, next, meant);
-    return { ...settings, origins: next.origins, meant };
+    const isRetained = settings.retain || settings.retainsByDefault && history.value !== undefined;
+    const unmeant = isRetained ? await unmeantRetention(targets, next, meant) : undefined;
+    if (unmeant !== undefined && settings.retain) throw new Error(unmeant.refusal);
+    return {
+      ...settings,
+      origins: next.origins,
+      meant,
+      ...unmeant && { retentionObstacle: unmeant.obstacle },
+    };
   }
 
   async #describeNew(

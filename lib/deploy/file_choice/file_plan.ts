@@ -2,7 +2,7 @@
 import { listNames } from "../../base/human_text.ts";
 import type { SetSearch } from "../file_sets/set_search.ts";
 import type { RolloutPlan } from "../model/progress.ts";
-import type { Settings } from "../model/request.ts";
+import { replacesValue, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { HostFacts } from "../peers/calls.ts";
@@ -66,7 +66,7 @@ export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Fa
  * @throws {Error} if the rollout has files, but no target accepts them.
  */
 export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts): RolloutPlan {
-  const { name, files, retain } = settings;
+  const { name, files } = settings;
   if (files === "" || plan.targets.length === 0) return plan;
   const without = plan.targets.filter((member) => !facts.get(member)?.takesFiles);
   if (without.length === plan.targets.length) {
@@ -74,7 +74,7 @@ export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts):
       `No target accepts files. Add "files": true to the handler for 'user:${name}', and reload the agents`,
     );
   }
-  const isOtherSetRetained = !retain && plan.targets.some((member) => {
+  const isOtherSetRetained = !replacesValue(settings) && plan.targets.some((member) => {
     const { version, files: retained = files } = facts.get(member)!.retained ?? {};
     return version === settings.version && retained !== files;
   });

@@ -100,18 +100,18 @@ function codeFlags(changes: readonly Change[]): string[] {
  * New and returning hosts take the retained set, so a file may enter it only if it is meant for the hosts that are away.
  * They would refuse it, but the leader knows that already if they were targets of a release.
  * @param meant the grants of this rollout.
- * @throws {Error} if a file is not meant for such a host.
+ * @returns undefined unless a file is not meant for such a host. `refusal` is for `-retain`, and `obstacle` for its default.
  */
-export async function checkRetention(
+export async function unmeantRetention(
   targets: TargetFiles,
   { origins }: Candidate,
   meant: readonly Grant[],
-): Promise<void> {
+): Promise<{ refusal: string; obstacle: string } | undefined> {
   const { history, hosts } = targets;
   const { away, absent, value } = history;
   const known = targetsOf(releasesOf(history).filter(({ files }) => files));
   const members = away.filter((member) => known.has(member));
-  if (members.length === 0) return;
+  if (members.length === 0) return undefined;
   const retained = value?.files ? await targets.describe({ ...value, holder: "" }) : undefined;
   const entering = namesIn(origins).filter((name) =>
     name !== SIGNATURE_FILE && (!retained || differingFiles(retained.origins, origins).includes(name))
@@ -126,17 +126,19 @@ export async function checkRetention(
       !isGranted(grants, name, member) && !(absent.includes(member) && isTaken(name))
     );
   const [first, ...others] = members.filter((member) => unmeantFor(member).length > 0);
-  if (first === undefined) return;
+  if (first === undefined) return undefined;
   const files = [...new Set([first, ...others].flatMap(unmeantFor))];
   const remedy = absent.includes(first) ? `add ${fileFlags(files).join(" ")}` : "select all hosts";
   const rest = others.length === 0 ? "" : `, and likewise for ${listNames(others)}`;
-  throw new Error(
-    `-retain would offer the ${filesText(files)} to ${listNames([first, ...others])} (unreachable), ` +
-      `but that was not meant for ${others.length === 0 ? "it" : "them"}. Omit -retain, or ${remedy}. ` +
-      `If ${first} is gone for good, run \`${
-        shellCommand("serf force-leave -prune", { name: first })
-      }\`${rest}`,
-  );
+  const offer = `would offer the ${filesText(files)} to ${listNames([first, ...others])} (unreachable), ` +
+    `but that was not meant for ${others.length === 0 ? "it" : "them"}`;
+  const prune = `If ${first} is gone for good, run \`${
+    shellCommand("serf force-leave -prune", { name: first })
+  }\`${rest}`;
+  return {
+    refusal: `-retain ${offer}. Omit -retain, or ${remedy}. ${prune}`,
+    obstacle: `that ${offer}. To retain it, ${remedy}. ${prune}`,
+  };
 }
 
 /** The user's command, with other flags for its files. */

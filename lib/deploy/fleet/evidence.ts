@@ -67,6 +67,9 @@ export interface ServiceEvidence {
   readonly serving: ReadonlySet<string>;
   /** The live members that are serving the service or should be. Excludes members that an operator has drained. */
   readonly hosts: ReadonlySet<string>;
+  /** The service's hosts that have failed or recently left, and how many of those the rollout selects. */
+  readonly absent: readonly string[];
+  readonly selectedAbsent: number;
   /**
    * The service's peak number of healthy hosts and of all hosts during the rollout. A live host whose last run failed
    * counts as healthy here, so that a bad version does not lower the minimum.
@@ -83,7 +86,7 @@ export interface FleetEvidence {
   readonly batch: number;
   readonly settings: Pick<
     Settings,
-    "version" | "minHealthy" | "maxFailures" | "skipCurrent" | "retain" | "takesBack"
+    "version" | "batch" | "minHealthy" | "maxFailures" | "skipCurrent" | "retain" | "takesBack"
   >;
 }
 

@@ -10,6 +10,7 @@ import type { Tags } from "../../checks/check_spec.ts";
 import { encodeLease, type Lease } from "../leases/lease.ts";
 import type { LeaseChannel } from "../leases/rollout_lease.ts";
 import { isAtWork } from "../model/phases.ts";
+import { absentHosts } from "../peers/absent_hosts.ts";
 import { type HostFacts, NO_STAMP, PLAN } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { HostEvidence, ServiceEvidence, Target } from "./evidence.ts";
@@ -53,7 +54,7 @@ export class Fleet implements LeaseChannel {
   readonly #answeredMs = new Map<string, number>();
   readonly #silent = new Set<string>();
   readonly #decoded = new WeakMap<MemberRecord, Gossip>();
-  readonly #peaks = new Map<string, Omit<ServiceEvidence, "serving" | "hosts">>();
+  readonly #peaks = new Map<string, Pick<ServiceEvidence, "mostHealthy" | "mostOffering">>();
 
   constructor(cluster: Cluster, { name, version, files }: RolloutSubject) {
     this.#cluster = cluster;
@@ -186,8 +187,22 @@ export class Fleet implements LeaseChannel {
         mostOffering: Math.max(offering.length, before?.mostOffering ?? 0),
       };
       this.#peaks.set(service, peaks);
-      return [service, { serving, hosts, ...peaks }];
+      const absent = this.#absentHosts(service);
+      const selectedAbsent = absent.filter((member) => this.#maySelect(member)).length;
+      return [service, { serving, hosts, absent, selectedAbsent, ...peaks }];
     }));
+  }
+
+  /** The leader's own list decides about the members that it has. */
+  #absentHosts(service: string): string[] {
+    const told = this.facts.values().flatMap(({ absent = [] }) => absent)
+      .filter((each) => each.service === service && this.#cluster.roster.member(each.member) === undefined);
+    return [...new Set([...absentHosts(this.#cluster, service), ...told.map(({ member }) => member)])].sort();
+  }
+
+  #maySelect(name: string): boolean {
+    const isNamed = (member: MemberRecord) => member.name === name;
+    return this.members.selected.some(isNamed) || !this.members.all.some(isNamed);
   }
 
   /** True if the member's last run failed and involved this service. */
@@ -231,8 +246,8 @@ export class Fleet implements LeaseChannel {
   }
 
   /**
-   * True if a live member must be asked again, because it did not answer, a deployment is running on it, or gossip
-   * contradicts its reply.
+   * True if a live member must be asked again, because it did not answer, a deployment is running on it, its partner
+   * is down, or gossip contradicts its reply.
    */
   #isDoubtful(member: string): boolean {
     const facts = this.facts.get(member);
@@ -243,6 +258,7 @@ export class Fleet implements LeaseChannel {
     const seemsFailing = copies.some(({ service, state }) => state === "failing" && checks.includes(service));
     const lacksTag = !facts.isFailing && checks.some((service) => !tags.has(service));
     return facts.isFailing !== seemsFailing || lacksTag || facts.held.length + facts.busy.length > 0 ||
+      facts.absent !== undefined ||
       facts.drained.some((service) => !tags.has(service));
   }
 

@@ -4,15 +4,18 @@
  */
 import { compareBytewise } from "../../base/go_text.ts";
 import { hasLeft, isCallable } from "../../peers/roster.ts";
+import type { RetainedEntry } from "../../retained/entry.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import { FilterCheck } from "../../support/regex/filter_check.ts";
 import type { RolloutPlan } from "../model/progress.ts";
-import type { Settings } from "../model/request.ts";
+import type { CommonRequest, Settings } from "../model/request.ts";
+import { NO_STAMP } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
-import type { Fleet, SelectedMembers } from "./fleet.ts";
+import { Fleet, type SelectedMembers } from "./fleet.ts";
 import { checkPlainWords, selectByTags, whyNobody } from "../model/tag_filters.ts";
+import type { LeaderContext } from "./leader_context.ts";
 
 /** Members that failed within this time of each other may be on the other side of a network partition. */
 const TOGETHER_MS = 120_000;
@@ -24,7 +27,7 @@ export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
  * @throws {Error} if the selection is invalid, or probably not what the user meant.
  */
 export async function findMembers(
-  { roster, clock, calls }: Cluster,
+  { cluster: { roster, clock, calls }, retained }: LeaderContext,
   fleet: Fleet,
   { filterNodes, alsoNodes, ...settings }: Settings,
   asksAll: boolean,
@@ -57,6 +60,9 @@ export async function findMembers(
     namesOf(asked.filter(isCallable)),
     async (name) => await fleet.ask(name) ?? await fleet.ask(name),
   );
+  // A value that was retained a moment ago may not have reached this member yet.
+  const ahead = memberWithNewerValue(fleet, retained.table.get(settings.name));
+  if (ahead !== undefined) await retained.pullFrom(ahead);
   const selected = await select();
   const isTarget = ({ name }: MemberRecord) => fleet.facts.get(name)?.isTarget;
   const targets = [...selected].filter(isTarget);
@@ -71,6 +77,26 @@ export async function findMembers(
   };
 }
 
+/**
+ * The members that the filters select, judging by gossip alone. Empty if a filter is invalid, which planning reports.
+ */
+export async function selectedNames(
+  cluster: Cluster,
+  { name, filterNodes, filterTags }: Pick<CommonRequest, "name" | "filterNodes" | "filterTags">,
+): Promise<string[]> {
+  const { roster, clock } = cluster;
+  const fleet = new Fleet(cluster, { name, version: "" });
+  const wanted = new Set(filterNodes);
+  const tagged = roster.members().filter(({ name }) => wanted.size === 0 || wanted.has(name))
+    .map((member) => ({ name: member.name, tags: fleet.tagsOf(member) }));
+  try {
+    await new FilterCheck(clock).check(filterTags);
+    return (await selectByTags(tagged, filterTags, clock)).map(({ name }) => name);
+  } catch {
+    return [];
+  }
+}
+
 /** True if `-tag` no longer selects one of these targets, because a handler has changed its tags. */
 export async function hasLostTargets(
   { roster, clock }: Cluster,
@@ -82,6 +108,15 @@ export async function hasLostTargets(
   const tagged = targets.flatMap((name) => roster.member(name) ?? [])
     .map((member) => ({ name: member.name, tags: fleet.tagsOf(member) }));
   return (await selectByTags(tagged, new Map(Object.entries(filterTags)), clock)).length < tagged.length;
+}
+
+/** The member that has reported the newest retained value or deletion, if that is newer than `own`. */
+export function memberWithNewerValue({ facts }: Fleet, own: RetainedEntry | undefined): string | undefined {
+  let newest: { member?: string; stamp: number } = { stamp: own?.revision.stamp ?? NO_STAMP };
+  for (const [member, { valueStamp: stamp = NO_STAMP }] of facts) {
+    if (stamp > newest.stamp) newest = { member, stamp };
+  }
+  return newest.member;
 }
 
 /** Groups the members that cannot take part by reason. */

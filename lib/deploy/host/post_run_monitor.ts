@@ -8,7 +8,7 @@ import { checkTimeoutText, type Failure, failureOf, relapseOf } from "../model/f
 import type { RunLimits } from "../model/limits.ts";
 import { identityOf, isCompatible } from "../model/version_identity.ts";
 import { begunRuns, type NameRecord, type RecordedRun } from "../records/record.ts";
-import { countedChecks, countedServices } from "./counted_checks.ts";
+import { countedChecks, countedServices, drainedChecks } from "./counted_checks.ts";
 import type { Explanations } from "./explanations.ts";
 import { checkedBy, drainedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
@@ -19,10 +19,18 @@ import { CHECK_PAUSE_MS } from "./service_returns.ts";
 
 /** The state of a successful run's health checks. Times are monotonic. */
 interface Watch {
+  /** The run's ID in the record. */
+  readonly id: number;
+  /** Undefined after a restart of the agent. */
+  readonly run: Run | undefined;
+  readonly targets: readonly string[];
   readonly limits: RunLimits;
   readonly endedMs: number;
-  /** The checks that have not passed since the run. A run doesn't wait for a service that an operator has drained. */
-  readonly starting: Set<string>;
+  /**
+   * The checks that have not passed since the run, because a run doesn't wait for a service that an operator has
+   * drained. Each maps to the end of that drain, or to Infinity while the drain lasts.
+   */
+  readonly starting: Map<string, number>;
   /** When each check that was starting first passed. Its observation period begins then. */
   readonly passedMs: Map<string, number>;
 }
@@ -31,21 +39,32 @@ export class PostRunMonitor {
   readonly #host: Host;
   readonly #state: HostState;
   readonly #explanations: Explanations;
-  readonly #watches = new WeakMap<Run, Watch>();
+  /** By event name. */
+  readonly #watches = new Map<string, Watch>();
 
   constructor(host: Host, state: HostState, explanations: Explanations) {
     this.#host = host;
     this.#state = state;
     this.#explanations = explanations;
+    for (const record of host.records.all) {
+      const { id, state, unverified } = begunRuns(record).at(-1) ?? {};
+      if (state !== "ok" || unverified === undefined) continue;
+      const { checks, targets, ...limits } = unverified;
+      this.#watch(record.name, { id: id!, run: undefined, targets, limits, endedMs: -Infinity }, checks);
+    }
   }
 
   /** Starts watching a successful run. Its health checks run more often, so that a change is detected in time. */
-  observe(run: Run, limits: RunLimits): void {
+  observe(run: Run, { checkMs, observeMs, restartMs }: RunLimits): void {
     const { clock, services } = this.#host;
-    const { checks } = run.scope;
-    const starting = new Set(services.checks?.notPassing(checks));
-    this.#watches.set(run, { limits, endedMs: clock.nowMs(), starting, passedMs: new Map() });
-    services.observe(checks, limits.observeMs + (starting.size > 0 ? limits.checkMs : 0));
+    const { id, request: { name, trigger }, scope: { checks: targets } } = run;
+    // Only a rollout has an observation period.
+    const limits = { checkMs, observeMs: trigger === "rollout" ? observeMs : 0, restartMs };
+    const checks = services.checks?.notPassing(targets) ?? [];
+    services.observe(targets, observeMs + (checks.length > 0 ? checkMs : 0));
+    if (id === undefined) return;
+    this.#watch(name, { id, run, targets, limits, endedMs: clock.nowMs() }, checks);
+    if (checks.length > 0) run.markUnverified({ checks, targets, ...limits });
   }
 
   /**
@@ -54,17 +73,17 @@ export class PostRunMonitor {
    * @returns how soon to call this again, even if no check changes.
    */
   noteRelapses(): number {
-    const { clock, services } = this.#host;
+    const { services } = this.#host;
     const busy = services.namesOf(this.#state.runs.nonEventRuns.flatMap(({ scope }) => scope.checks));
     let dueMs = Infinity;
-    for (const { run, watch } of this.#watched) {
-      if (services.namesOf(run.scope.checks).some((service) => busy.includes(service))) continue;
+    for (const [name, watch] of this.#watched) {
+      if (services.namesOf(watch.targets).some((service) => busy.includes(service))) continue;
       // The phase becomes `ok` only after the result is saved.
-      const failure = run.phase === "ok" ? this.#judge(run.scope.checks, watch) : undefined;
-      if (failure !== undefined) this.fail(run.request.name, failure);
-      else if (watch.starting.size > 0) dueMs = Math.min(dueMs, watch.endedMs + watch.limits.checkMs);
+      const failure = (watch.run?.phase ?? "ok") === "ok" ? this.#judge(name, watch) : undefined;
+      if (failure !== undefined) this.fail(name, failure);
+      else if (watch.starting.size > 0) dueMs = CHECK_PAUSE_MS;
     }
-    return Math.max(CHECK_PAUSE_MS, dueMs - clock.nowMs());
+    return dueMs;
   }
 
   /**
@@ -74,13 +93,16 @@ export class PostRunMonitor {
    */
   stopWaiting(name?: string): void {
     const { clock, services } = this.#host;
-    for (const { run: { request, scope }, watch } of this.#watched) {
-      if (name !== undefined && name !== request.name) continue;
-      const reason = services.failureOf(scope.checks, (check) => watch.starting.has(check));
-      const waitedMs = Math.round((clock.nowMs() - watch.endedMs) / 1_000) * 1_000;
-      if (reason === "" || watch.starting.size === 0) continue;
-      const awaited = { checks: [...watch.starting], observeMs: watch.limits.observeMs };
-      this.fail(request.name, { ...timeoutOf(waitedMs, reason), awaited });
+    for (const [watched, { targets, starting, limits: { observeMs } }] of this.#watched) {
+      if (name !== undefined && name !== watched) continue;
+      const reason = services.failureOf(targets, (check) => starting.has(check));
+      const waitedMs = Math.round(Math.max(0, clock.nowMs() - Math.min(...starting.values())) / 1_000) *
+        1_000;
+      if (reason === "" || starting.size === 0) continue;
+      this.fail(watched, {
+        ...timeoutOf(waitedMs, reason),
+        awaited: { checks: [...starting.keys()], observeMs },
+      });
     }
   }
 
@@ -92,7 +114,7 @@ export class PostRunMonitor {
     const { clock, records, services } = this.#host;
     const last = begunRuns(record).at(-1);
     if (last?.cause !== "checks" || last.awaited === undefined) return false;
-    const { awaited, cause: _, ...run } = last;
+    const { awaited, cause: _, unverified: __, ...run } = last;
     // Look up the awaited checks by name, so that draining or removing one doesn't count as a pass.
     const all = services.checks?.report().serviceChecks ?? [];
     const late = all.filter(({ name }) => awaited.checks.includes(name));
@@ -107,36 +129,69 @@ export class PostRunMonitor {
 
   /** The services that still have time to pass their checks after a run. */
   get startingServices(): string[] {
-    const starting = this.#watched.flatMap(({ watch }) => [...watch.starting]);
+    const starting = this.#watched.flatMap(([, watch]) => [...watch.starting.keys()]);
     const specs = this.#host.services.checks?.specs ?? [];
     return specs.flatMap(({ name, tags }) => starting.includes(name) ? [...tags.keys()] : []);
   }
 
-  get #watched(): { run: Run; watch: Watch }[] {
-    const { clock, records } = this.#host;
-    return this.#state.runs.ended.flatMap((run) => {
-      const watch = this.#watches.get(run);
-      if (watch === undefined || run.phase === "failed" || isOver(watch, clock.nowMs())) return [];
-      return begunRuns(records.of(run.request.name)).at(-1)?.id === run.id ? { run, watch } : [];
+  #watch(name: string, watch: Omit<Watch, "starting" | "passedMs">, starting: readonly string[]): void {
+    this.#watches.set(name, {
+      ...watch,
+      starting: new Map(starting.map((check) => [check, Infinity])),
+      passedMs: new Map(),
     });
   }
 
-  /** A check that has passed fails the run at once. A check that is still starting gets `-check-timeout`. */
-  #judge(targets: readonly string[], { limits, endedMs, starting, passedMs }: Watch): Failure | undefined {
+  /** The watches of the runs that are installed and have not failed. Also forgets the watches that are over. */
+  get #watched(): [name: string, watch: Watch][] {
+    const { clock, records } = this.#host;
+    for (const [name, watch] of this.#watches) if (isOver(watch, clock.nowMs())) this.#watches.delete(name);
+    return [...this.#watches].filter(([name, { id }]) => {
+      const last = begunRuns(records.of(name)).at(-1);
+      return last?.id === id && last.state !== "failed";
+    });
+  }
+
+  /** A check that has passed fails the run at once. One that is still starting gets `-check-timeout` after its drain. */
+  #judge(name: string, watch: Watch): Failure | undefined {
     const { clock, services } = this.#host;
+    const { targets, limits, endedMs, starting, passedMs } = watch;
     const nowMs = clock.nowMs();
-    for (const check of starting.difference(new Set(services.checks?.notPassing(targets)))) {
-      starting.delete(check);
-      passedMs.set(check, nowMs);
-    }
+    if (starting.size > 0) this.#updateStarting(name, watch);
     const isObserved = (check: string) =>
       !starting.has(check) && nowMs < (passedMs.get(check) ?? endedMs) + limits.observeMs;
     const relapse = services.failureOf(targets, isObserved);
     if (relapse !== "") return relapseOf(relapse);
-    if (nowMs < endedMs + limits.checkMs) return undefined;
-    const overdue = services.failureOf(targets, (check) => starting.has(check));
-    starting.clear();
+    const overdue = services.failureOf(
+      targets,
+      (check) => nowMs >= (starting.get(check) ?? Infinity) + limits.checkMs,
+    );
     return overdue === "" ? undefined : timeoutOf(limits.checkMs, overdue);
+  }
+
+  /** Notes the checks that have passed or were removed, and the drains that have ended. */
+  #updateStarting(name: string, { targets, limits, starting, passedMs }: Watch): void {
+    const { clock, records, services } = this.#host;
+    const notPassing = services.checks?.notPassing(targets) ?? [];
+    const drained = drainedChecks(services, targets);
+    const count = starting.size;
+    for (const [check, undrainedMs] of starting) {
+      if (!notPassing.includes(check)) {
+        starting.delete(check);
+        passedMs.set(check, clock.nowMs());
+      } else if (drained.includes(check)) starting.set(check, Infinity);
+      else if (undrainedMs === Infinity) {
+        starting.set(check, clock.nowMs());
+        services.observe(targets, limits.checkMs + limits.observeMs);
+      }
+    }
+    if (starting.size === count) return;
+    const record = records.of(name);
+    const { unverified, ...run } = begunRuns(record).at(-1)!;
+    const rest = unverified && starting.size > 0 &&
+      { unverified: { ...unverified, checks: [...starting.keys()] } };
+    records.put(record, { ...run, ...rest });
+    void records.save();
   }
 
   /** Changes the result of an event's last run from success to failure. */
@@ -183,7 +238,7 @@ export class PostRunMonitor {
     if (handlers.length === 0 || !isPassing || this.#state.runs.revisionsOf(record.name).length > 0) {
       return handlers.length > 0;
     }
-    const { cause: _, ...run } = last;
+    const { cause: _, unverified: __, ...run } = last;
     if (canSucceed) records.put(record, { ...run, state: "ok", failure: "" });
     records.onServed(drained);
     void records.save();

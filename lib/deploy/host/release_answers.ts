@@ -20,6 +20,7 @@ import {
   MARK_RUNS,
   RECORD_OUTCOME,
   RECORD_RELEASE,
+  RECORD_RESULT,
 } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { Deployer } from "./deployer.ts";
@@ -47,6 +48,10 @@ export class ReleaseAnswers {
         this.#cluster.order.observeStamp(name, revisionOfOutcome(outcome).stamp);
         this.#host.records.releases.addOutcome(name, outcome, this.#cluster.roster.localMember().name);
       }
+      return {};
+    });
+    calls.serve(RECORD_RESULT, ({ name, rollout }) => {
+      if (isValidName(name)) this.#host.records.lastRollouts.add(name, rollout);
       return {};
     });
     calls.serve(MARK_RUNS, ({ name, mark }) => {
@@ -81,12 +86,14 @@ export class ReleaseAnswers {
   record(name: string, release: Release, role: Role): void {
     if (!isValidName(name) || !isValidRelease(release)) return;
     this.#cluster.order.observeStamp(name, release.revision.stamp);
-    const { records: { releases }, retained, files, clock } = this.#host;
+    const { records: { releases, lastRollouts }, retained, files, clock } = this.#host;
     // The new release may replace the retained value. A later rollback still needs to know that the old value applied
     // to every host.
     const value = retained.table.valueOf(name);
     if (value !== undefined) releases.promote(name, files.retainedOf(name) ?? identityOf(versionIn(value)));
     releases.add(name, release, role, clock.wallMs());
+    const { revision: { stamp }, version, by, from } = release;
+    if (role !== "other") lastRollouts.add(name, { stamp, version, by, from });
   }
 
   #mark(name: string, mark: RollbackMark): void {

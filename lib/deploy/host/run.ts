@@ -5,12 +5,14 @@
 import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { Admission, HandlerFiles, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
+import { versionIn } from "../../retained/entry.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { HandlerCopyProvider } from "../file_sets/handler_copy_provider.ts";
 import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
 import { PHASES, type Result, type RunPhase } from "../model/phases.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import type { RecordedRun, Restart } from "../records/record.ts";
+import { deploys } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import { withoutCheck } from "./lost_services.ts";
 import { Preparation } from "./preparation.ts";
@@ -42,6 +44,8 @@ interface HandlerTask {
 
 export class Run {
   readonly request: RunRequest;
+  /** On the monotonic clock. */
+  readonly openedMs: number;
   readonly output = new RunOutput();
   readonly files: HandlerCopyProvider;
   readonly prepared: PreparedCopies;
@@ -70,6 +74,7 @@ export class Run {
     this.#host = host;
     this.#owner = owner;
     this.request = request;
+    this.openedMs = host.clock.nowMs();
     this.files = new HandlerCopyProvider(host.files, request, () => host.handlers.startAll());
     this.prepared = new PreparedCopies(() => host.handlers.configured);
     this.#record = new RunRecord(host, owner.installs, request, recorded);
@@ -180,6 +185,11 @@ export class Run {
   /** Sets the failing health check that is reported to the leader. @param failure undefined if all checks pass. */
   waitForCheck(failure: Failure | undefined): void {
     this.#failure = failure;
+  }
+
+  /** Records the checks that the run did not wait for. Call this before {@linkcode end}. */
+  markUnverified(unverified: NonNullable<RecordedRun["unverified"]>): void {
+    this.#record.change((run) => ({ ...run, unverified }));
   }
 
   /** Stores the output of a health check's `explain` command. */
@@ -337,6 +347,20 @@ export class Run {
     this.#record.begin(handlers, this.#owner.deploymentStateOf(this), this.#restart, this.files.set);
   }
 
+  /** Records how the handlers without `retained` have fared so far. One that has not finished may never do so. */
+  #noteOtherHandlers(): void {
+    const { trigger, name } = this.request;
+    const known = this.#record.run;
+    if (known === undefined || trigger === "catch-up" || this.#isClosed) return;
+    const failures = this.#tasks.filter(({ handler }) => !handler.retained && deploys(handler, name))
+      .map(({ result }) => result?.failure ?? AGENT_ENDED.text);
+    const text = failures.find((failure) => failure !== "" && failure !== AGENT_ENDED.text) ??
+      failures.find(Boolean);
+    if (text === known.otherFailure?.text) return;
+    const otherFailure = text && { text: failureOf(text).text, version: versionIn(this.request).version };
+    this.#record.change(({ otherFailure: _, ...run }) => ({ ...run, ...otherFailure && { otherFailure } }));
+  }
+
   /** Provides a command's environment, and records which process is using the files. */
   #withFiles(files: () => HandlerFiles | undefined): Pick<RunWatcher, "files" | "env" | "onStart"> {
     return {
@@ -385,6 +409,7 @@ export class Run {
     if (copy === "wait") return "wait";
     this.#owner.beforeHandlers(this.request);
     this.#begin([task.handler]);
+    this.#noteOtherHandlers();
     if (copy !== undefined && "failure" in copy) return this.#skip(task, copy.failure);
     if (copy !== undefined) task.files = copy;
     if (request.trigger !== "event") {
@@ -419,6 +444,7 @@ export class Run {
   #onEnd(task: HandlerTask, end: RunEnd): void {
     task.state = "ended";
     task.result ??= end;
+    this.#noteOtherHandlers();
     task.end.resolve(end);
   }
 }

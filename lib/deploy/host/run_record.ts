@@ -4,7 +4,7 @@ import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isOrdered } from "../../retained/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { withCursors } from "../records/handler_cursors.ts";
-import { nextRun, type RecordedRun } from "../records/record.ts";
+import { type NameRecord, nextRun, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import type { Host } from "./host.ts";
 import type { HostHistory } from "./host_history.ts";
@@ -138,8 +138,10 @@ export class RunRecord {
     const revision = this.#request.revision ?? (isCopyOf(this.#request, value) ? value!.revision : undefined);
     const failed = trigger === "catch-up" ? failedAttempt(deployment) : undefined;
     this.#hasBegunBefore = failed !== undefined && !failed.hasNotBegun;
+    const { otherFailure } = trigger === "catch-up" && lastWithHandlers(record) || {};
     return {
       ...nextRun(record, wallMs),
+      ...otherFailure && { otherFailure },
       way: trigger,
       payload,
       by,
@@ -151,4 +153,9 @@ export class RunRecord {
       ...failed && failed === record.runs.at(-1) && { id: failed.id },
     };
   }
+}
+
+/** A catch-up that has not begun may have taken over the entry of a run with a failure to pass on. */
+function lastWithHandlers({ runs }: NameRecord): RecordedRun | undefined {
+  return runs.findLast(({ hasNotBegun, way }) => !hasNotBegun || way === "catch-up");
 }

@@ -3,6 +3,7 @@
  * back automatically, the rollback can take over both leases.
  */
 import { BatchLease } from "../leases/batch_lease.ts";
+import { LeaseSequence } from "../leases/lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
 import type { Settings } from "../model/request.ts";
 import type { Fleet } from "../fleet/fleet.ts";
@@ -11,6 +12,7 @@ import type { LeaderContext } from "../fleet/leader_context.ts";
 export interface HeldLeases {
   readonly lease: RolloutLease;
   readonly batchLease: BatchLease;
+  readonly sequence: LeaseSequence;
 }
 
 export function leasesOf(
@@ -18,11 +20,13 @@ export function leasesOf(
   settings: Settings,
   fleet: Fleet,
   ownerId: number,
+  sequence = new LeaseSequence(),
 ): HeldLeases {
   const { name, version, files, by } = settings;
   const owner = { ownerId, name, version, files, by, from: cluster.roster.localMember().name };
   return {
-    lease: new RolloutLease(cluster, leases, fleet, owner),
-    batchLease: new BatchLease(cluster, owner),
+    lease: new RolloutLease(cluster, leases, fleet, owner, sequence),
+    batchLease: new BatchLease(cluster, owner, sequence),
+    sequence,
   };
 }

@@ -16,10 +16,17 @@ import { deploymentText, requesterText } from "../model/labels.ts";
 import type { RolloutView } from "../model/progress.ts";
 import type { RollbackRequest, RolloutRequest } from "../model/request.ts";
 import type { Revision } from "../../retained/revision.ts";
+import type { StopReply } from "../peers/calls.ts";
 import { type LedRollout, LedRollouts } from "../records/led_rollouts.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import type { StopOthers } from "../rollback_plan/rollback_settings.ts";
 import type { Rollout, RolloutListener } from "./rollout.ts";
+import {
+  type Announcement,
+  type StartingCommand,
+  StartingCommands,
+  type StopOrder,
+} from "./starting_commands.ts";
 
 const RUNNING_MAX = 64;
 /** The number of finished rollouts that the agent remembers. */
@@ -35,6 +42,7 @@ export interface RolloutHistory {
 export class Leader {
   /** Resolves once any rollout that was saved before the agent restarted is running again. */
   readonly resumed: Promise<void>;
+  readonly starting: StartingCommands;
   readonly #context: LeaderContext;
   readonly #listener: RolloutListener;
   readonly #logger: Logger;
@@ -42,9 +50,12 @@ export class Leader {
   readonly #led: LedRollouts;
   /** Oldest first. */
   #rollouts: readonly Rollout[] = [];
+  #isResuming: boolean;
 
   constructor(context: LeaderContext, logger: Logger, history: RolloutHistory) {
     const saved = context.records.leading;
+    this.starting = new StartingCommands(context);
+    this.#isResuming = saved !== "";
     this.#context = context;
     this.#logger = logger;
     this.#history = history;
@@ -60,8 +71,23 @@ export class Leader {
       ? Promise.resolve()
       : load().then(({ Rollout }) => Rollout.resume(this.#context, this.#listener, saved));
     this.resumed = resumed.then(() => {
+      this.#isResuming = false;
       for (const led of earlier) if (this.find(led.id) === undefined) this.#onCut(led);
     });
+  }
+
+  /** True until {@linkcode resumed} resolves, if there is a rollout to resume. */
+  get isResuming(): boolean {
+    return this.#isResuming;
+  }
+
+  /** Makes a command known to `-stop` and to rollbacks. Asks no other member. */
+  async announce(command: Announcement): Promise<StartingCommand> {
+    const { cluster } = this.#context;
+    const requestedMs = cluster.clock.nowMs();
+    const hasFilter = command.filterNodes.length + command.filterTags.size > 0;
+    const selected = hasFilter ? await (await load()).selectedNames(cluster, command) : undefined;
+    return this.starting.add(command, requestedMs, selected);
   }
 
   /** See {@linkcode Rollout.plan}. */
@@ -125,25 +151,23 @@ export class Leader {
   }
 
   /**
-   * Stops the rollouts with this name.
+   * Stops the rollouts with this name, and cancels the commands that are starting.
    * @param sparesWaiting if true, a rollout continues if one of its hosts is waiting for an earlier run. Its stamp is
    *   returned in `spared`.
    */
-  stop(
-    name: string,
-    why: string,
-    sparesWaiting: boolean,
-    targets?: readonly string[],
-  ): { hasStopped: boolean; spared: number[] } {
+  stop(order: StopOrder, sparesWaiting: boolean): Pick<StopReply, "hasStopped" | "spared" | "releases"> {
+    const { name, targets, why, beforeMs } = order;
     const wanted = targets && new Set(targets);
     const rollouts = this.#running.filter((rollout) =>
-      rollout.name === name &&
+      rollout.name === name && rollout.requestedMs <= beforeMs &&
       (wanted === undefined || rollout.plan.targets.some((member) => wanted.has(member)))
     );
     const spared = sparesWaiting ? rollouts.flatMap(({ waitingStamp }) => waitingStamp ?? []) : [];
     const stopped = rollouts.filter(({ waitingStamp }) => !spared.includes(waitingStamp!));
+    const releases = stopped.flatMap(({ runningRelease }) => runningRelease ?? []);
     for (const rollout of stopped) rollout.dismiss(why);
-    return { hasStopped: stopped.length > 0, spared };
+    const hasCancelled = this.starting.cancel(order);
+    return { hasStopped: hasCancelled || stopped.length > 0, spared, releases };
   }
 
   #checkRoom(): void {

@@ -8,6 +8,7 @@
  */
 import { listNames } from "../../base/human_text.ts";
 import { drainClaim, REBOOT_CLAIM } from "../leases/lease.ts";
+import { ROLLOUT_OPTIONS } from "../model/options.ts";
 import { isAtWork, isOpen } from "../model/phases.ts";
 import type { SkippedHost } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";
@@ -24,6 +25,8 @@ export interface Shortage {
   readonly host: string;
   readonly service: string;
   readonly needed: number;
+  /** The hosts that are down, if the service has a minimum only because of them. */
+  readonly absent: readonly string[];
   /** The leader's name, if it offers this service but is failing, and cannot be repaired first because it restarts. */
   readonly failingLeader: string | undefined;
 }
@@ -93,8 +96,13 @@ export function nextStep(rollout: RolloutEvidence): LeaderStep {
 
 /** True if the rollout would not have to wait for a spare host. */
 export function canStart(fleet: FleetEvidence): boolean {
+  return shortageAtStart(fleet) === undefined;
+}
+
+/** Why no host could start right now, if a spare host is the reason. */
+export function shortageAtStart(fleet: FleetEvidence): Shortage | undefined {
   const { hosts, shortage } = choose(fleet);
-  return hosts.length > 0 || shortage === undefined;
+  return hosts.length > 0 ? undefined : shortage;
 }
 
 /**
@@ -239,17 +247,19 @@ function interrupted({ drains, checks }: HostEvidence, { settings }: FleetEviden
 
 /**
  * How many hosts must keep serving a service. The default is 1, but drops to 0 in two cases:
- * - At no point in the rollout did the service have two hosts that were healthy or had a failed run. With a minimum of
- *   1, no host could ever start.
- * - The user put all targets in one batch.
+ * - The service has only one host. Hosts count if they were healthy or had a failed run at some point in the rollout,
+ *   and so do hosts that are down.
+ * - The user put all targets in one batch, including those that are down.
+ *
+ * A rollback restores service, so it ignores hosts that are down, and needs no `-batch` for a single target.
  */
-function minimumOf(
-  service: string,
-  { services, settings: { minHealthy }, batch, targets }: FleetEvidence,
-): number {
-  const { mostHealthy, mostOffering } = services.get(service)!;
-  if (minHealthy !== "") return amountOf(minHealthy, mostOffering, Math.ceil);
-  return Number(mostHealthy >= 2 && batch < targets.length);
+function minimumOf(service: string, { services, settings, batch, targets }: FleetEvidence): number {
+  const { mostHealthy, mostOffering, absent, selectedAbsent } = services.get(service)!;
+  if (settings.minHealthy !== "") return amountOf(settings.minHealthy, mostOffering, Math.ceil);
+  if (isRollback(settings)) return Number(mostHealthy >= 2 && batch < targets.length);
+  const all = targets.length + selectedAbsent;
+  const coversAll = settings.batch !== ROLLOUT_OPTIONS.batch.default && amountOf(settings.batch, all) >= all;
+  return Number(mostHealthy + absent.length >= 2 && !coversAll);
 }
 
 /** The hosts that count towards each service's minimum. Hosts running an unproven version don't count. */
@@ -271,9 +281,11 @@ function shortageOf(host: string, service: string, fleet: FleetEvidence): Shorta
   const leader = fleet.targets.find(({ endsLeader, phase }) => endsLeader && phase === "pending");
   const isCause = leader !== undefined && leader.failure !== "" && leader.checks.includes(service) &&
     !leader.serves.includes(service);
+  const { mostHealthy, absent } = fleet.services.get(service)!;
   return {
     host,
     service,
+    absent: mostHealthy < 2 && fleet.settings.minHealthy === "" ? absent : [],
     needed: minimumOf(service, fleet),
     failingLeader: isCause ? leader.name : undefined,
   };

@@ -13,14 +13,14 @@ import type { RolloutState } from "./rollout_state.ts";
 /**
  * Tells the hosts that got the payload in an earlier run to advance their cursors to this rollout. Otherwise, they
  * would all catch up to the new value at once.
- * @throws {Error} if the payload must not be retained.
+ * @returns why the payload must not be retained, or undefined.
  */
 export async function prepareRetention(
   { calls, roster }: Cluster,
   { plan, trackers, settings: { files } }: RolloutState,
   event: OrderedEvent,
-): Promise<void> {
-  if (plan.isMinority) throw new Error(`The version was not retained, because ${MINORITY_TEXT}`);
+): Promise<string | undefined> {
+  if (plan.isMinority) return MINORITY_TEXT;
   const earlier = trackers.filter(({ phase, stamp }) =>
     phase === "skipped" ? stamp !== undefined : phase === "ok" && stamp !== event.revision.stamp
   );
@@ -33,9 +33,7 @@ export async function prepareRetention(
     async (member) => await markCurrent(member) ?? await markCurrent(member),
   );
   const doubtful = members.filter((member) => !answers.get(member)?.isAdopted);
-  if (doubtful.length === 0) return;
+  if (doubtful.length === 0) return undefined;
   const advice = plan.wayBack === undefined ? "Repeat the rollout with -skip-current" : "Repeat the rollback";
-  throw new Error(
-    `The version was not retained, because ${listNames(doubtful)} may no longer have the payload. ${advice}`,
-  );
+  return `${listNames(doubtful)} may no longer have the payload. ${advice}`;
 }

@@ -6,8 +6,9 @@
 import { errorText } from "../../base/error_text.ts";
 import { FileChoice } from "../file_choice/file_choice.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
-import type { LeaseId } from "../leases/lease.ts";
-import type { Outcome } from "../model/outcome.ts";
+import { selectedNames } from "../fleet/member_selection.ts";
+import { type LeaseId, LeaseSequence } from "../leases/lease.ts";
+import { hasNothingToDo, type Outcome } from "../model/outcome.ts";
 import {
   briefOf,
   type HostResult,
@@ -21,9 +22,10 @@ import type { Revision } from "../../retained/revision.ts";
 import { type Cluster, newId } from "../peers/cluster.ts";
 import { checkFiles, checkFilesExist, checkRollbackFiles } from "../file_choice/file_plan.ts";
 import { Fleet } from "../fleet/fleet.ts";
+import { findValueFault } from "./end_state.ts";
 import { type HeldLeases, leasesOf } from "./held_leases.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { canPassFailedHost } from "./next_step.ts";
+import { canPassFailedHost, shortageAtStart } from "./next_step.ts";
 import { findTargets, planRollout } from "./planner.ts";
 import { ReleaseRecorder } from "./release_recorder.ts";
 import {
@@ -36,6 +38,9 @@ import { RolloutSetSender } from "./rollout_set_sender.ts";
 import { RolloutState } from "./rollout_state.ts";
 import { readRollout, type SavedRollout, saveRollout, withoutOutput } from "./saved_rollout.ts";
 import { TargetTracker, type TrackedRollout } from "./target_tracker.ts";
+import { wouldWaitText } from "./wait_deadline.ts";
+
+export { selectedNames };
 
 export interface RolloutListener {
   onStarted(rollout: Rollout): void;
@@ -50,6 +55,7 @@ export class Rollout {
   readonly #leader: LeaderContext;
   readonly #listener: RolloutListener;
   readonly #state: RolloutState;
+  readonly #fleet: Fleet;
   readonly #leases: HeldLeases;
   readonly #controller: RolloutController;
   readonly #recorder: ReleaseRecorder;
@@ -58,6 +64,7 @@ export class Rollout {
   #saved: SavedRollout | undefined = undefined;
   /** When the rollout was planned or, once it is over, when it ended. The age in its view counts from then. */
   #sinceMs: number;
+  #requestedMs: number;
   /** The automatic rollback that this rollout's failure triggered. */
   #rollback: Rollout | undefined = undefined;
   #isStarted = false;
@@ -97,6 +104,10 @@ export class Rollout {
       leasesOf(leader, settings, fleet, plan.id),
     );
     rollout.#files.choice = choice;
+    const shortage = dryRun && shortageAtStart(rollout.#state.collectEvidence());
+    if (shortage) {
+      rollout.#state.applyPlan({ ...checked, warnings: [...checked.warnings, wouldWaitText(shortage)] });
+    }
     return rollout;
   }
 
@@ -120,6 +131,14 @@ export class Rollout {
     );
     // Record the marks first, so that the next rollback finds them even if this one ends early or deploys nothing.
     if (!request.dryRun) await rollback.#recorder.recordRollback(rollback.plan);
+    const { plan } = rollback;
+    const valueFault = hasNothingToDo(plan) &&
+      await findValueFault(leader, {
+        settings: rollback.#state.settings,
+        fleet: rollback.#fleet,
+        isRetained: false,
+      });
+    if (valueFault) rollback.#state.applyPlan({ ...plan, wayBack: { ...plan.wayBack!, valueFault } });
     return rollback;
   }
 
@@ -138,7 +157,7 @@ export class Rollout {
       settings,
       plan,
       fleet,
-      leasesOf(leader, settings, fleet, leaseId || plan.id),
+      leasesOf(leader, settings, fleet, leaseId || plan.id, new LeaseSequence(saved.leaseSequence ?? 0)),
     );
     rollout.#saved = saved;
     rollout.#recorder.restore(saved.release, saved.event.revision);
@@ -204,6 +223,7 @@ export class Rollout {
     this.#leader = leader;
     this.#listener = listener;
     this.#state = state;
+    this.#fleet = fleet;
     this.#leases = leases;
     this.#recorder = recorder;
     this.#files = new RolloutSetSender(leader, state, fleet);
@@ -217,7 +237,7 @@ export class Rollout {
       isStopped,
       stop: (why) => this.stop(why),
     });
-    this.#sinceMs = leader.cluster.clock.nowMs();
+    this.#sinceMs = this.#requestedMs = leader.cluster.clock.nowMs();
   }
 
   get name(): string {
@@ -268,8 +288,14 @@ export class Rollout {
     return kind === "rollout" ? lease.isAcquired : batchLease.state.claims.length > 0;
   }
 
-  /** Starts the planned rollout. Further calls do nothing. */
-  start(): void {
+  /** When its command first contacted this agent, on the monotonic clock. */
+  get requestedMs(): number {
+    return this.#requestedMs;
+  }
+
+  /** Starts the planned rollout. Further calls do nothing. @param requestedMs see {@linkcode requestedMs}. */
+  start(requestedMs = this.#requestedMs): void {
+    if (!this.#isStarted) this.#requestedMs = requestedMs;
     this.#drive(() => this.#controller.begin());
   }
 
@@ -359,6 +385,8 @@ export class Rollout {
     }
     await Promise.all(state.trackers.map(({ reported }) => reported));
     await this.#controller.confirmRollback();
+    const isRetained = event !== undefined && retained.table.valueOf(event.name)?.revision === event.revision;
+    const valueFault = await this.#checkEndState(isRetained);
     const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
     const rollback = rollsBack ? await this.#planOwnRollback() : undefined;
     if (rollback === undefined) await Promise.all([lease.giveBack(), batchLease.giveBack()]);
@@ -366,7 +394,6 @@ export class Rollout {
 
     const hasChangedTags = state.outcome.hasFailure && await state.hasLostTargets(this.#leader.cluster);
     const canPassFailure = isFailure && state.plan.wayBack && canPassFailedHost(state.collectEvidence());
-    const isRetained = event !== undefined && retained.table.valueOf(event.name)?.revision === event.revision;
     deadline.reset();
     this.#files.end();
     this.#rollback = rollback;
@@ -377,12 +404,27 @@ export class Rollout {
       ...hasChangedTags && { hasChangedTags },
       ...canPassFailure && { canPassFailure },
       ...rollback && { rollbackId: rollback.plan.id },
+      ...valueFault && { valueFault },
     };
     this.#sinceMs = clock.nowMs();
     // A leader that is shutting down cannot know how its rollout will end.
-    if (roster.state === "alive") void this.#recorder.recordEnd(state.plan, state.outcome, isFailure);
+    if (roster.state === "alive") {
+      void this.#recorder.recordEnd(state.plan, state.outcome, isFailure);
+      void this.#recorder.recordResult(state.plan.targets, this.view(), event?.revision);
+    }
     this.#listener.onEnded(this);
-    rollback?.start();
+    rollback?.start(this.#requestedMs);
+  }
+
+  /** See end_state.ts. A rollout that has failed or was stopped needs no check. */
+  async #checkEndState(isRetained: boolean): Promise<string | undefined> {
+    const { settings, trackers, plan } = this.#state;
+    const isDone = this.#fault === "" && trackers.every(({ phase }) => phase === "ok" || phase === "skipped");
+    if (!isDone || this.#leader.cluster.roster.state === "shutdown") return undefined;
+    // The exit code is not 0 anyway, and a member that doesn't answer would delay it.
+    if (isRetained && plan.silent.length > 0) return undefined;
+    const obstacle = this.#controller.retentionObstacle;
+    return await findValueFault(this.#leader, { settings, fleet: this.#fleet, isRetained, obstacle });
   }
 
   /** Plans the automatic rollback. Returns undefined if planning fails or the rollout is dismissed in the meantime. */
@@ -442,6 +484,7 @@ export class Rollout {
       results: results.map(withoutOutput),
       ...this.#recorder.release && { release: this.#recorder.release },
       leaseId: this.leaseOwnerId,
+      leaseSequence: this.#leases.sequence.last,
       batchClaims: this.#leases.batchLease.state.claims,
       atMs: this.#leader.cluster.clock.wallMs(),
       isStopped: false,

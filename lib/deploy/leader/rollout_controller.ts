@@ -51,6 +51,7 @@ export class RolloutController {
   /** The rollout's revision when it first acquired its lease. */
   #firstTurn: Revision | undefined = undefined;
   #isFailure = false;
+  #retentionError: string | undefined = undefined;
 
   constructor(leader: LeaderContext, context: RolloutContext) {
     this.#leader = leader;
@@ -67,6 +68,11 @@ export class RolloutController {
   /** True if failures ended the rollout. */
   get isFailure(): boolean {
     return this.#isFailure;
+  }
+
+  /** Why the version could not be retained by default. */
+  get retentionObstacle(): string | undefined {
+    return this.#retentionError ?? this.#context.state.plan.retentionObstacle;
   }
 
   /** True if failures ended the rollout, and it is keeping its lease for `-auto-rollback`. */
@@ -365,7 +371,12 @@ export class RolloutController {
     }
     if (step.action !== "retain") return;
     await recorder.confirmOrigins(state.settings, state.plan, this.#event!.revision);
-    await prepareRetention(this.#cluster, state, this.#event!);
+    const obstacle = await prepareRetention(this.#cluster, state, this.#event!);
+    if (obstacle !== undefined && !state.plan.retainsByDefault) {
+      throw new Error(`The version was not retained, because ${obstacle}`);
+    }
+    this.#retentionError = obstacle;
+    if (obstacle !== undefined) return "over";
     await lease.confirmAfterPause();
     if (this.#decide().action !== "retain") return;
     await this.#leader.retained.keep(this.#event!);

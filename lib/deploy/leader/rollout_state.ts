@@ -194,7 +194,7 @@ export class RolloutState {
         {
           end: {
             summary,
-            fault: end.retainFault,
+            fault: end.retainFault || (end.valueFault ?? ""),
             exitCode,
             ...last.some((result) => result.isSignatureRejected) && { isSignatureRejected: true },
             ...isFirst && { isFirst },

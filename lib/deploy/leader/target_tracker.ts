@@ -242,7 +242,12 @@ export class TargetTracker {
       ? await run.follow(restarts, () => calls.ask(this.member, START, start))
       : failed(fault);
     if (restarts) lease.expectRestart(this.member, false);
-    await this.#finish(outcome);
+    if (!outcome.isFenced) return await this.#finish(outcome);
+    if (!isOpen(this.#phase)) return;
+    // The next attempt to start the host renews the lease, and so finds out why the host has refused.
+    this.#phase = "pending";
+    this.#run = this.#stamp = undefined;
+    this.#rollout.onChanged();
   }
 
   /** Reports how the run ended. If it succeeded and the host has health checks, observes the host first. */

@@ -1,5 +1,6 @@
 /** Enforces a rollout's `-wait` timeout, and describes what the rollout is waiting for. */
 import { formatGoDuration } from "../../base/go_duration.ts";
+import { listNames } from "../../base/human_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { encodeLeaseId, type Lease } from "../leases/lease.ts";
@@ -15,6 +16,23 @@ const SPARE_REMEDY = "-min-healthy=0 lets it go anyway";
 /** Explains why a rollout stops instead of waiting for a spare host. */
 export function lastHostText({ host, service }: Shortage): string {
   return `${host} was not started, because all other hosts that serve ${service} have failed. Use -min-healthy=0 to deploy to it anyway`;
+}
+
+/** The warning of a dry run. */
+export function wouldWaitText(shortage: Shortage): string {
+  const { host, service } = shortage;
+  return `the rollout would wait, because ${service} cannot spare ${host}. ${SPARE_REMEDY}${
+    absentAdvice(shortage)
+  }`;
+}
+
+function absentAdvice({ absent }: Shortage): string {
+  const [first, ...others] = absent;
+  if (first === undefined) return "";
+  const command = shellCommand("serf force-leave -prune", { name: first });
+  return others.length === 0
+    ? `. ${first} is down. If it is gone for good, run \`${command}\``
+    : `. ${listNames(absent)} are down. If they are gone for good, remove each, as in \`${command}\``;
 }
 
 /** The timeout restarts whenever the rollout starts waiting for something else, such as another holder's lease. */
@@ -48,7 +66,8 @@ export class WaitDeadline {
   }
 
   /** Like {@linkcode forTurn}, but for waiting until a service can spare a host. */
-  forSpare({ host, service, needed, failingLeader }: Shortage): string {
+  forSpare(shortage: Shortage): string {
+    const { host, service, needed, failingLeader } = shortage;
     const others = needed === 1 ? "another host" : `${needed} other hosts`;
     const atMs = this.#clock.nowMs();
     // These waits accumulate. Otherwise, two rollouts with no spare host could pass the lease back and forth forever.
@@ -61,7 +80,7 @@ export class WaitDeadline {
       `${others} to serve ${service} before ${host} goes`,
       SPARE_REMEDY,
       failingLeader === undefined
-        ? ""
+        ? absentAdvice(shortage)
         : `. To repair ${failingLeader} first, run the command on another host: the leading agent restarts last`,
     );
   }

@@ -19,13 +19,18 @@
  * - If the leader no longer needs the lease, the lease is dropped as _abandoned_.
  * - If the leader does not reply, the lease _expires_. A leader that announced a restart gets extra time.
  *
- * `serf rollout -stop` can also revoke the lease of an unreachable leader. An expired or revoked lease is _lost_: it
- * cannot be renewed or used to deploy to more hosts.
+ * `serf rollout -stop` and a rollback revoke the lease. An expired or revoked lease is _lost_: it cannot be renewed or
+ * used to deploy to more hosts.
+ *
+ * Each request has its own connection, so requests can overtake each other. The messages about a lease are therefore
+ * numbered, and a member ignores one that is older than another that it has seen.
  */
 import type { LeaseMessage } from "../peers/calls.ts";
 
 /** A member may end a lease that has not been renewed for this long. */
 export const LEASE_MS = 15_000;
+/** More messages than a leader can send between saving its rollout and restarting. */
+const MESSAGES_MAX = 2 ** 32;
 
 export interface LeaseId {
   readonly kind: "rollout" | "batch";
@@ -37,6 +42,24 @@ export type Lease = LeaseId & Omit<LeaseMessage, "id">;
 
 /** The deployment that requests a lease. A leader that has to wait for the lease shows this owner to its user. */
 export type LeaseOwner = Pick<Lease, "ownerId" | "name" | "version" | "files" | "by" | "from">;
+
+/** Numbers the messages about one owner's leases. */
+export class LeaseSequence {
+  #last: number;
+
+  /** @param saved {@linkcode last} at some time before the leader restarted. */
+  constructor(saved?: number) {
+    this.#last = saved === undefined ? 0 : saved + MESSAGES_MAX;
+  }
+
+  get last(): number {
+    return this.#last;
+  }
+
+  next(): number {
+    return ++this.#last;
+  }
+}
 
 /** On the wire, the sign of the ID encodes the kind of lease. The encoded ID is also used as a map key. */
 export function encodeLeaseId({ kind, ownerId }: LeaseId): number {

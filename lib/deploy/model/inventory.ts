@@ -107,6 +107,10 @@ export const DEPLOYED = objectOf({
     listOf(ROLLOUT_VIEW),
     "The rollouts in progress, and the last finished rollout for every other event name.",
   ),
+  recordedRollout: described(
+    ROLLOUT_VIEW,
+    "Only for a single name: its last rollout as the hosts recorded it, if its leader no longer reports it.",
+  ),
   down: described(NAMES, "The failed members."),
   silent: described(NAMES, "The live members that did not answer."),
   older: described(NAMES, "The members that cannot report deployments, such as HashiCorp's agents."),
@@ -114,7 +118,7 @@ export const DEPLOYED = objectOf({
     NAMES,
     "The members with too many event names to fit in one reply. Request a single name instead.",
   ),
-});
+}, ["recordedRollout"]);
 export type Deployed = Of<typeof DEPLOYED>;
 
 const RUN_OUTPUT_FIELDS = { run: RUN_SUMMARY, output: OUTPUT };

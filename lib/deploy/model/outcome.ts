@@ -46,7 +46,9 @@ export function outcomeOf(
   const remarks = [
     ...skippedFor("unneeded").length > 0 ? [`Not needed: ${listNames(skippedFor("unneeded"))}`] : [],
     ...absentTexts({ ...plan, left: [...new Set([...plan.left, ...skippedFor("left")])] }),
-    ...retains ? [end?.isRetained ? "Retained" : "Not retained"] : [],
+    ...retains || plan.retainsByDefault || end?.valueFault
+      ? [end?.isRetained ? "Retained" : "Not retained"]
+      : [],
   ];
   const summary = [counts, ...remarks].join(". ");
   const isOk = word === ROLLOUT_DONE && end?.retainFault === "" && (!retains || end.isRetained);
@@ -58,13 +60,13 @@ export function outcomeOf(
     counts,
     remarks,
     summary,
-    exitCode: isOk ? planExitCode(plan) : 1,
+    exitCode: !isOk ? 1 : end.valueFault === undefined ? planExitCode(plan) : retains || plan.wayBack ? 1 : 2,
   };
 }
 
 /** 1 if a rollback leaves the bad version retained, 2 if selected members cannot take part, and otherwise 0. */
 export function planExitCode({ down, silent, older, forgotten = [], wayBack }: RolloutPlan): number {
-  if (wayBack?.keepsBadValue) return 1;
+  if (wayBack?.keepsBadValue || wayBack?.valueFault) return 1;
   return down.length + silent.length + older.length + forgotten.length === 0 ? 0 : 2;
 }
 
@@ -95,7 +97,8 @@ export function absentTexts(
     .flatMap(([title, names]) => names.length === 0 ? [] : `${title}: ${listNames(names)}`);
 }
 
-function countsText(results: readonly HostResult[], skipped: number, notStarted: number): string {
+/** For example, `1 ok, 1 failed`. */
+export function countsText(results: readonly HostResult[], skipped: number, notStarted: number): string {
   const count = (status: string) => results.filter((result) => result.status === status).length;
   const counts = {
     ok: count("ok"),

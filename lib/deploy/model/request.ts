@@ -31,6 +31,8 @@ export interface RolloutRequest extends CommonRequest {
   readonly namedFiles?: readonly string[] | undefined;
   /** The names of the files to remove. */
   readonly drop?: readonly string[] | undefined;
+  /** True if the user gave no `-retain` flag at all. */
+  readonly retainsByDefault?: boolean | undefined;
 }
 
 export interface RollbackRequest extends CommonRequest {
@@ -80,8 +82,14 @@ export const SETTINGS = objectOf({
   isAutomatic: FLAG,
   /** True if the user gave a nonzero `-observe`, rather than relying on the default. */
   asksToObserve: FLAG,
+  /** True for a rollout to all hosts without a `-retain` flag. It replaces the retained value, if there is one. */
+  retainsByDefault: FLAG,
+  /** Why the files keep it from doing so. */
+  retentionObstacle: TEXT,
   ...OPTION_SCHEMAS,
 }, [
+  "retainsByDefault",
+  "retentionObstacle",
   "dropped",
   "someSet",
   "origins",
@@ -124,6 +132,7 @@ export function settingsOf(request: RolloutRequest): Settings {
     takesBack: [],
     ...options,
     ...request.observe && options.observeMs > 0 && { asksToObserve: true },
+    ...request.retainsByDefault && filterNodes.length + filterTags.size === 0 && { retainsByDefault: true },
   };
 }
 
@@ -136,6 +145,8 @@ export function withoutForwardOptions(
     meant: _meant,
     kept: _kept,
     keptWarning: _warning,
+    retainsByDefault: _retains,
+    retentionObstacle: _obstacle,
     ...settings
   }: Settings,
 ): Settings {
@@ -146,6 +157,11 @@ export function withoutForwardOptions(
 
 export function isRollback({ takesBack }: Pick<Settings, "takesBack">): boolean {
   return takesBack.length > 0;
+}
+
+/** True if a rollout must not leave a retained value behind that it has replaced on the hosts. */
+export function replacesValue({ retain, retainsByDefault = false }: Settings): boolean {
+  return retain || retainsByDefault;
 }
 
 export function hasSelection({ filterNodes, filterTags }: Settings): boolean {

@@ -2,7 +2,7 @@
 import { isGoodRun, isMarkedBy, type PastRun, type RollbackMark } from "../model/release.ts";
 import { versionIn } from "../../retained/entry.ts";
 import { GOOD_VERSIONS_MAX } from "../model/kept_versions.ts";
-import { isSameVersion, type RecordedRun } from "./record.ts";
+import { isSameVersion, type RecordedRun, withStandingFailure } from "./record.ts";
 import { withIntents } from "./inferred_intents.ts";
 
 export const RUNS_MAX = 20;
@@ -36,7 +36,10 @@ function describe(recorded: RecordedRun): Described {
 /** Returns the runs whose handlers started, oldest first, each with its intent and whether it was rolled back. */
 export function markRuns(runs: readonly RecordedRun[], marks: readonly RollbackMark[]): MarkedRun[] {
   const isMarked = (run: Described) => marks.some((mark) => isMarkedBy(mark, { intent: "release", ...run }));
-  const read = withIntents(runs.filter(({ hasNotBegun }) => !hasNotBegun).map(describe), isMarked);
+  const begun = runs.filter(({ hasNotBegun }) => !hasNotBegun).map((run) =>
+    run.otherFailure ? { ...describe(run), state: withStandingFailure(run, runs).state } : describe(run)
+  );
+  const read = withIntents(begun, isMarked);
   for (const run of read) run.isTakenBack ||= isMarked(run);
   return read;
 }

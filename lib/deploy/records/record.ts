@@ -13,6 +13,7 @@ import { SENT_SET } from "../model/origins.ts";
 import { RESULT } from "../model/phases.ts";
 import { INTENT } from "../model/release.ts";
 import { REVISION, REVISION_FIELD } from "../../retained/revision.ts";
+import { versionText } from "../model/run_text.ts";
 import { LIMIT_FIELDS } from "../peers/calls.ts";
 
 /** The newest deployment for which one handler has started. See handler_cursors.ts. */
@@ -83,7 +84,16 @@ export const RUN_EXTRAS = objectOf({
   awaited: objectOf({ checks: listOf(TEXT), observeMs: NUMBER }),
   /** The revision at which this version was last retained without a new run. The cursors have advanced to it. */
   currentAt: REVISION,
+  /**
+   * The failure of a handler without `retained`, and the version that it was running. A catch-up leaves such handlers
+   * out, so it inherits this field. See {@linkcode withStandingFailure}.
+   */
+  otherFailure: objectOf({ text: TEXT, version: TEXT }),
+  /** The health checks that have not passed since this run succeeded, because it did not wait for a drained service. */
+  unverified: objectOf({ checks: listOf(TEXT), targets: listOf(TEXT), ...LIMIT_FIELDS }),
 }, [
+  "otherFailure",
+  "unverified",
   "cause",
   "files",
   "intent",
@@ -113,6 +123,25 @@ export function isOver({ state }: Pick<RecordedRun, "state">): boolean {
 /** The runs whose handlers started, oldest first. Only these runs determine the host's version. */
 export function begunRuns({ runs }: Pick<NameRecord, "runs">): RecordedRun[] {
   return runs.filter(({ hasNotBegun }) => !hasNotBegun);
+}
+
+/**
+ * Returns a successful catch-up as failed while the failure of a handler that it left out stands. That is so until the
+ * next run and, if the handler failed with the same version, for good. The record itself keeps the success, because
+ * repeating the catch-up would not help.
+ * @param runs all of the record's runs.
+ */
+export function withStandingFailure(run: RecordedRun, runs: readonly RecordedRun[]): RecordedRun {
+  const { state, otherFailure, payload = "" } = run;
+  if (state !== "ok" || otherFailure === undefined) return run;
+  const isSame = versionIn({ payload }).version === otherFailure.version;
+  if (!isSame && runs.some(({ id, hasNotBegun }) => id > run.id && !hasNotBegun)) return run;
+  const which = isSame ? "" : ` with ${versionText(otherFailure)}`;
+  return {
+    ...run,
+    state: "failed",
+    failure: `a handler without 'retained' failed${which}: ${otherFailure.text}`,
+  };
 }
 
 /** True if both runs have the same payload and the same files. */

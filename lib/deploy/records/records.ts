@@ -6,6 +6,7 @@ import type { ExtraFile } from "../../support/extra_file.ts";
 import { LineFile, type LineFormat } from "../../support/line_file.ts";
 import { isLamportTime } from "../../retained/entry.ts";
 import { isValidRevision } from "../../retained/revision.ts";
+import { LastRollouts } from "./last_rollouts.ts";
 import { type MarkedRun, markRuns, withinLimit } from "./marked_runs.ts";
 import { withCause } from "./migrations.ts";
 import { isOver, NAME_RECORD, type NameRecord, type RecordedRun } from "./record.ts";
@@ -71,6 +72,7 @@ export class Records {
   /** True if the records file did not exist at startup. */
   readonly isFirstStart: boolean;
   readonly releases: ReleaseLog;
+  readonly lastRollouts: LastRollouts;
   readonly #options: RecordsOptions;
   readonly #file: LineFile<Line> | undefined;
   readonly #extras: RunExtras;
@@ -98,6 +100,7 @@ export class Records {
     const isForeign = isNewHost && host !== undefined && host.node !== node && !saved?.isFromImage;
     this.isFirstStart = host === undefined;
     this.releases = new ReleaseLog(options.extras, isForeign);
+    this.lastRollouts = new LastRollouts(options.extras, options.clock, isForeign);
     this.#host = host?.node === node
       ? host
       : { node, isNew: isNewHost || host !== undefined, served: [], leading: "" };

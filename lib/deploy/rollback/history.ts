@@ -42,6 +42,8 @@ export interface MemberHistory {
   readonly heard: readonly HeardRollout[];
   /** The releases that this member is leading and that have not been stopped. */
   readonly running: readonly Revision[];
+  /** True if this member has a command that is uploading or planning a rollout of the event. */
+  readonly isStarting?: boolean;
   /** Whether the member has a handler that sets `retained`, and whether it has one that sets `files`. */
   readonly hasRetained: boolean;
   readonly takesFiles: boolean;
@@ -69,6 +71,8 @@ export interface DeploymentHistory {
   readonly selected: ReadonlySet<string> | undefined;
   /** True if members outside the selection have a handler. */
   readonly hasOtherTargets: boolean;
+  /** The releases that were running until this rollback stopped them. */
+  readonly stopped?: readonly Revision[];
   /** The retained value. `files` is "" if its file set is unknown. */
   readonly value: VersionIdentity & { readonly revision: Revision } | undefined;
 }
@@ -192,11 +196,13 @@ export function wasTarget(member: string, { releases }: MemberHistory, release: 
     releases.some(({ revision, isTarget }) => isTarget && isSameRevision(revision, release.revision));
 }
 
-/** True if a release is still running or waiting, and has not been stopped. */
-export function isRunning({ hosts, others }: DeploymentHistory, { revision }: KnownRelease): boolean {
-  return [...hosts.values(), ...others].some(({ running }) =>
-    running.some((each) => isSameRevision(each, revision))
-  );
+/** True if a release is still running or waiting, or was until this rollback stopped it. */
+export function isRunning(history: DeploymentHistory, { revision }: KnownRelease): boolean {
+  return runningReleases(history).some((each) => isSameRevision(each, revision));
+}
+
+export function runningReleases({ hosts, others, stopped = [] }: DeploymentHistory): Revision[] {
+  return [...stopped, ...[...hosts.values(), ...others].flatMap(({ running }) => running)];
 }
 
 /** True if a member knows this release. */

@@ -84,9 +84,11 @@ function isDue(history: DeploymentHistory, routes: Routes, fleet: FleetState): b
   if (routes.destinations.size > 0) return true;
   const { value, hosts, others } = history;
   // A value finds its files through a host that has run it, or that is offered it. Without one, renewing would lose them.
-  const mayHaveHolder = fleet.current.size > 0 || history.hasOtherTargets ||
-    hosts.values().some(({ hasRetained, wasSkipped }) => hasRetained && wasSkipped);
-  if (fleet.main.files !== "" && !mayHaveHolder) return false;
+  const mayHaveHolder = history.hasOtherTargets ||
+    hosts.values().some(({ member, takesFiles, hasRetained, wasSkipped }) =>
+      takesFiles && (fleet.current.has(member) || hasRetained && wasSkipped)
+    );
+  if ((fleet.main.files || value!.files) !== "" && !mayHaveHolder) return false;
   const heard = [...hosts.values(), ...others].flatMap((member) => member.heard).map(({ stamp }) => stamp);
   const later = [...fleet.lastStamps, ...heard].filter((stamp) => stamp > value!.revision.stamp);
   // A rollback plans again before it retains, and must not take its own runs for a reason to drop the renewal.

@@ -1,14 +1,7 @@
 /** Warns about effects of a rollback that the user may not expect. Unlike guard.ts, this file never stops one. */
 import { ageText, listNames } from "../../base/human_text.ts";
-import { isNewer } from "../../serf/event_log/newest_events.ts";
-import type { PastRun, RollbackMark } from "../model/release.ts";
-import {
-  distinct,
-  identityOf,
-  isCompatible,
-  type Versioned,
-  type VersionIdentity,
-} from "../model/version_identity.ts";
+import type { RollbackMark } from "../model/release.ts";
+import { distinct, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, lastRunOf, quoted } from "./history.ts";
 import { failureText, reasonsToAvoid } from "./outcomes.ts";
 import type { Routes } from "./routes.ts";
@@ -21,7 +14,6 @@ export function rollbackWarnings(
   return [
     markedBadWarning(history, mark, routes),
     ...distinct([...routes.destinations.values()]).map((version) => failedElsewhereWarning(history, version)),
-    stillRetainedWarning(history, mark, routes),
   ].filter((text) => text !== undefined);
 }
 
@@ -65,31 +57,4 @@ function failedElsewhereWarning({ others }: DeploymentHistory, version: VersionI
   return `${
     quoted({ ...version, files: "" })
   } failed on ${hosts} ${age}, and may fail on the selected hosts too`;
-}
-
-/**
- * Warns if the hosts leave a version that an earlier attempt at this rollback retained. The version stays retained while
- * a member is away, because that member may be running it. See `judgeValue` in routes.ts.
- */
-function stillRetainedWarning(
-  { value, hosts, hasOtherTargets }: DeploymentHistory,
-  { since }: RollbackMark,
-  routes: Routes,
-): string | undefined {
-  if (value === undefined || since === undefined || routes.value !== "other" || hasOtherTargets) {
-    return undefined;
-  }
-  const hasValue = (run: Versioned | undefined) => run !== undefined && isCompatible(identityOf(run), value);
-  const isAttempt = (run: PastRun) =>
-    run.intent === "rollback" && run.revision !== undefined && isNewer(run.revision, since) &&
-    !isNewer(value.revision, run.revision);
-  const wasAttempted = hosts.values().some(({ runs }) => runs.some((run) => isAttempt(run) && hasValue(run)));
-  const isKept = [...hosts].some(([member, host]) =>
-    hasValue(routes.destinations.get(member) ?? lastRunOf(host))
-  );
-  if (!wasAttempted || isKept) return undefined;
-  return `${
-    quoted({ ...value, files: "" })
-  } is still retained from an earlier rollback, so new hosts will get it. ` +
-    "To replace it, roll out the version that you want to all hosts with -retain";
 }

@@ -17,7 +17,7 @@ export interface RollbackFacts {
 /** Asks all members for their records. @throws {Error} if the selection has no target. */
 export async function askForRollback(leader: LeaderContext, settings: Settings): Promise<RollbackFacts> {
   const fleet = new Fleet(leader.cluster, settings);
-  const members = await findMembers(leader.cluster, fleet, settings, true);
+  const members = await findMembers(leader, fleet, settings, true);
   if (members.targets.length > 0) {
     return { fleet, members, history: await askHistory(leader, fleet, settings, members) };
   }

@@ -3,6 +3,7 @@
  * the running versions and a suggested command.
  */
 import { errorText } from "../../base/error_text.ts";
+import { listNames } from "../../base/human_text.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import { restoredBy } from "../model/release.ts";
@@ -16,20 +17,31 @@ import {
 import type { Revision } from "../../retained/revision.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { checkRoutes } from "../rollback/guard.ts";
-import { type DeploymentHistory, Refusal } from "../rollback/history.ts";
+import { type DeploymentHistory, Refusal, runningReleases } from "../rollback/history.ts";
 import { routesOf } from "../rollback/routes.ts";
 import { markLastRelease, markOwnRelease, markReleasesAfter } from "../rollback/scope.ts";
 import { payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { RollbackAdvice } from "./rollback_advice.ts";
-import { askForRollback } from "./rollback_facts.ts";
+import { askForRollback, type RollbackFacts } from "./rollback_facts.ts";
 import { type AskedRollback, RollbackFiles } from "./rollback_files.ts";
+
+/** What a rollback has stopped. `silent` has the members that did not confirm. */
+export interface Stopped {
+  readonly hasStopped: boolean;
+  readonly releases: readonly Revision[];
+  readonly silent: readonly string[];
+}
 
 /**
  * Stops this event's rollouts that include any of these targets, or all of its rollouts if `targets` is undefined.
- * @returns true if a rollout was stopped.
+ * @param stamp the newest stamp that the rollback knows.
+ * @returns undefined in a dry run.
  */
-export type StopOthers = (targets: readonly string[] | undefined) => Promise<boolean>;
+export type StopOthers = (
+  targets: readonly string[] | undefined,
+  stamp: number,
+) => Promise<Stopped | undefined>;
 
 /**
  * Plans a rollback for `serf rollback`.
@@ -44,10 +56,8 @@ export async function planRequestedRollback<Planned>(
   plan: (settings: Settings) => Promise<Planned>,
 ): Promise<Planned> {
   const settings = withoutForwardOptions(settingsOf({ ...request, payload: null }));
-  // Fetch the history before stopping anything, because it shows which releases are still running.
-  const facts = await askForRollback(leader, settings);
+  const { facts, hasStopped } = await stopOthers(leader, settings, stop, request.version === undefined);
   const { history } = facts;
-  const hasStopped = await stop(history.selected && [...history.selected]);
   try {
     const mark = request.version === undefined
       ? markLastRelease(history)
@@ -62,6 +72,41 @@ export async function planRequestedRollback<Planned>(
       : [];
     throw new Error([errorText(cause), ...stopped, ...advice].join(". "), { cause });
   }
+}
+
+/**
+ * Stops the rollouts that share a target with a rollback, and returns the facts afterwards.
+ * @param isPlain true if the user named no version.
+ * @throws {Error} if the rollback may be meant for a rollout that it could not stop, and that has no record yet.
+ */
+async function stopOthers(
+  leader: LeaderContext,
+  settings: Settings,
+  stop: StopOthers,
+  isPlain: boolean,
+): Promise<{ facts: RollbackFacts; hasStopped: boolean }> {
+  const before = await askForRollback(leader, settings);
+  const { hosts, others, selected } = before.history;
+  const stamps = before.fleet.facts.values().flatMap((
+    { lastStamp = 0, releaseStamp = 0 },
+  ) => [lastStamp, releaseStamp]);
+  const stopped = await stop(selected && [...selected], stamps.reduce((a, b) => Math.max(a, b), 0));
+  const starting = [...hosts.values(), ...others].filter(({ isStarting }) => isStarting).map(({ member }) =>
+    member
+  );
+  if (stopped === undefined || !stopped.hasStopped && starting.length === 0) {
+    return { facts: before, hasStopped: false };
+  }
+  const unstopped = starting.filter((member) => stopped.silent.includes(member));
+  if (isPlain && unstopped.length > 0) {
+    throw new Error(
+      `A rollout is starting on ${listNames(unstopped)}, which did not answer the request to stop it. ` +
+        "No host was changed. Repeat the rollback, or name the version to restore",
+    );
+  }
+  const facts = await askForRollback(leader, settings);
+  const history = { ...facts.history, stopped: [...runningReleases(before.history), ...stopped.releases] };
+  return { facts: { ...facts, history }, hasStopped: stopped.hasStopped };
 }
 
 /**

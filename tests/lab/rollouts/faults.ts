@@ -5,6 +5,7 @@ import { handlerOf } from "./judge/facts.ts";
 import type { Actions } from "./operator.ts";
 import { SKEWS_MS } from "./plan.ts";
 import type { Host } from "./world/host.ts";
+import { DELAYS_MS } from "./world/late_requests.ts";
 import type { World } from "./world/world.ts";
 
 /** Faults that leave the agents and the network alone. */
@@ -53,7 +54,7 @@ function terminate(world: World, host: Host): void {
   });
 }
 
-export function networkFaults(world: World, host: Host): Actions {
+export function networkFaults(world: World, dice: Dice, host: Host): Actions {
   const { faults } = world.network;
   const addressOf = ({ ip }: Host) => `${ip}:7946`;
   const begin = (fault: () => void) => () => {
@@ -65,11 +66,17 @@ export function networkFaults(world: World, host: Host): Actions {
     "partition": begin(() => faults.partition([[addressOf(host)], others.map(addressOf)])),
     "no TCP": begin(() => faults.cut("*", addressOf(host), CutKind.exchanges)),
     "loss": begin(() => faults.setEverywhere({ lossRatio: 0.2, breakRatio: 0.3 })),
+    "late requests": begin(() => {
+      const [kind, delayMs] = [dice.pick([...world.late.kinds, "any", "any"]), dice.pick(DELAYS_MS)];
+      world.tell("", `${kind} is ${delayMs / 1_000} s late`);
+      world.late.delayOf = (each) => (kind === "any" ? dice.oneIn(5) : each === kind) ? delayMs : 0;
+    }),
     "the network heals": () => healNetwork(world),
   };
 }
 
-export function healNetwork({ network: { faults }, cut, nowMs }: World): void {
+export function healNetwork({ network: { faults }, late, cut, nowMs }: World): void {
+  late.delayOf = () => 0;
   faults.heal();
   faults.setEverywhere({ lossRatio: 0, breakRatio: 0 });
   cut.set(false, nowMs);

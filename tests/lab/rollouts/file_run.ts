@@ -102,7 +102,7 @@ export class FileRun {
     const actions = dice.pick([
       ...kinds,
       hostFaults(world, dice, host),
-      ...dice.sometimes(3, networkFaults(world, host)),
+      ...dice.sometimes(3, networkFaults(world, dice, host)),
     ]);
     const [what, action] = dice.pick(Object.entries(actions));
     world.tell(host.name, `* ${what}`);

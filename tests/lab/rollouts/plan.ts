@@ -134,7 +134,7 @@ export function drawFlags(dice: Dice, hosts: readonly string[], name: string): s
   );
   const retain = dice.oneIn(selection.length > 0 ? 8 : 2)
     ? ["-retain", ...dice.sometimes(8, "-retain-minority")]
-    : [];
+    : dice.sometimes(2, "-retain=false");
   const forward = [...retain, ...dice.sometimes(6, "-skip-current"), ...dice.sometimes(4, "-auto-rollback")];
   const checks = `-check-timeout=${dice.pick(["8s", "8s", "8s", "15s", "90s"])}`;
   return [...dice.oneIn(3) ? [] : pace, ...selection, ...name === "deploy" ? forward : [], checks, LIMITS]

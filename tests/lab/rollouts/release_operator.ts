@@ -69,7 +69,7 @@ export class ReleaseOperator {
     const dice = this.#dice;
     const versions = [this.#newVersion(), this.#newVersion()].slice(0, dice.pick([0, 1, 2, 2, 2, 2]));
     for (const version of versions) {
-      await this.#rollOut(version, `-batch=100% ${dice.oneIn(4) ? "" : "-retain"}`);
+      await this.#rollOut(version, `-batch=100% ${dice.oneIn(4) ? "-retain=false" : "-retain"}`);
     }
   }
 
@@ -121,7 +121,7 @@ export class ReleaseOperator {
   #drawFlags(): string {
     const dice = this.#dice;
     return [
-      dice.pick(["-retain", "-retain", "-retain", "", "", this.#drawSelection()]),
+      dice.pick(["-retain", "-retain", "-retain", "", "-retain=false", this.#drawSelection()]),
       ...dice.sometimes(3, "-skip-current"),
       ...dice.sometimes(3, "-auto-rollback"),
       ...dice.sometimes(2, "-batch=100%", "-batch=100%", "-max-failures=1"),

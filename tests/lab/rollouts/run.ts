@@ -127,7 +127,7 @@ export class RandomRun {
       this.#operator.interventions(host),
       applicationFaults(world, dice, host),
       ...this.#weather === "calm" ? [] : [hostFaults(world, dice, host), hostFaults(world, dice, host)],
-      ...this.#weather === "stormy" ? [networkFaults(world, host)] : [],
+      ...this.#weather === "stormy" ? [networkFaults(world, dice, host)] : [],
     ];
     await this.#choose(host, dice.pick(kinds));
   }
@@ -228,6 +228,21 @@ export class RandomRun {
     return command;
   }
 
+  /** If a rollout waits for a host that was terminated, removes that host, as the command advises. */
+  async #runWithoutGoneHosts(leader: Host, line: string): Promise<Command> {
+    const { world } = this;
+    const command = world.type(leader, line);
+    const gone = new Set(world.hosts.filter(({ isTerminated }) => isTerminated));
+    await world.reach(() => {
+      for (const host of gone) {
+        const advice = `force-leave -prune ${host.name}`;
+        if (command.output.includes(advice) && gone.delete(host)) world.type(leader, advice);
+      }
+      return command.isOver;
+    }, `the end of ${command.label}`);
+    return command;
+  }
+
   async #deployGoodVersion(): Promise<void> {
     const { world } = this;
     if (!this.#live.some((host) => handlerOf(host, "deploy"))) return;
@@ -239,7 +254,7 @@ export class RandomRun {
     world.release(version, { runMs: 100, startMs: 100, handler: "needsNoRestart" });
     const observe = this.#dice.pick(["0s", "0s", "3s"]);
     const line = `rollout -retain -observe=${observe} deploy ${version}`;
-    const first = await world.run(this.#dice.pick(this.#live), line);
+    const first = await this.#runWithoutGoneHosts(this.#dice.pick(this.#live), line);
     const command = needsAnotherLeader(first)
       ? await world.run(this.#live.find((host) => host !== first.host)!, line)
       : first;

@@ -162,7 +162,7 @@ Deno.test("files: a new host gets the retained set after the sender has left, an
   await send(fleet, leader, "cert", "A", RETAIN);
   b.agent.shutdown();
   await fleet.pass(30_000);
-  await send(fleet, leader, "cert", "B", RETAIN);
+  await send(fleet, leader, "cert", "B", { ...RETAIN, minHealthy: "0" });
   await b.configure({ eventHandlers: [{ ...FILE_HANDLER, retained: false }] }).start(leader);
   await fleet.pass(10_000);
   await fleet.until(leader.restart("host", 1e9));

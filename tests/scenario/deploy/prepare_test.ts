@@ -1,5 +1,5 @@
 /** A handler's `prepare`, `SERF_TRIGGER`, and runs that fail before they begin. Whole agents, in virtual time. */
-import { autoRollbackText, failureText } from "../../../lib/cli/deploy/advice_text.ts";
+import { failureText, sayAutoRollback } from "../../../lib/cli/deploy/advice_text.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { defineCommand } from "./commands.ts";
 import { FILE_HANDLER, LITTLE_ROOM, send, startWithFiles } from "./file_fleet.ts";
@@ -161,6 +161,11 @@ Deno.test("An automatic rollback reports that it changes nothing if no host star
   const rollback = await leader.agent.deployments.rollout(bad.rollbackId);
   await fleet.finish(rollback);
   const { plan } = rollback.progress(0);
+  const autoRollbackText = (plan) => {
+    const lines = [];
+    sayAutoRollback({ say: (line) => lines.push(line) }, plan);
+    return lines.join("\n");
+  };
   equal(autoRollbackText(plan), "Taking back bad changes nothing, because no host has begun it");
   for (const change of [{ current: ["h1"] }, { silent: ["h3"] }]) {
     match(autoRollbackText({ ...plan, ...change }), /^Taking back bad.* Going to v1$/);

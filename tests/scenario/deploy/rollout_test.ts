@@ -82,7 +82,8 @@ Deno.test("The plan lists a service as interrupted if all its healthy hosts coul
   h2!.agent.shutdown();
   await fleet.pass(30_000);
   deepEqual(await interrupted(), []);
-  deepEqual(await interrupted({ batch: "2" }), ["web"]);
+  deepEqual(await interrupted({ batch: "2" }), [], "the batch does not cover h2, which is down");
+  deepEqual(await interrupted({ batch: "3" }), ["web"]);
   deepEqual(await interrupted({ batch: "2", filterNodes: ["h0"] }), []);
   await fleet.until(h1!.agent.hostServices.drain(true));
   await fleet.pass(2_000);

@@ -53,7 +53,8 @@ Deno.test("app status shows each host's version and health, and no version for a
     deployment: "unknown",
     processes: [{ name: "web", health: "down" }],
   });
-  match(await run("app restart deploy", 2), /Down: w2/);
+  match(await run("app restart deploy", 1), /w2 is down\. If it is gone for good/);
+  match(await run("app restart -min-healthy=0 deploy", 2), /Down: w2/);
 });
 
 Deno.test("app restart keeps the retained value and the rollback target, even if it fails", async () => {
@@ -160,7 +161,7 @@ Deno.test("app restart does not offer flags that it rejects", async () => {
   await world.run(w1, "drain");
   await world.finish(restart);
   const { output } = restart;
-  match(output, /'serf rollout -keep-files' with -min-healthy=0/);
+  match(output, /\. -min-healthy=0 lets it go anyway/);
   ok(!/-observe|-wait/.test(output), output);
 });
 

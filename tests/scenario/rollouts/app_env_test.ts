@@ -108,9 +108,11 @@ Deno.test("app env adds its last line even if a host is down", async () => {
   const { world, hosts, change } = await start("-file=.env", "-retain");
   hosts[1].killAgent();
   await world.pass(30_000);
-  match(await change(2, { A: "1" }), /are now outdated.*\n$/);
+  match(await change(1, { A: "1" }), /w2 is down\. If it is gone for good/);
+  const options = { args: ["-min-healthy=0"] };
+  match(await change(2, { A: "1" }, options), /are now outdated.*\n$/);
   hosts[0].beforeRun = () => hosts[0].handlerFault = hosts[0].handlerFault ? undefined : "fails";
-  match(await change(1, { A: "typo" }), /was undone on the reachable hosts\. .*\n$/);
+  match(await change(1, { A: "typo" }, options), /was undone on the reachable hosts\. .*\n$/);
 });
 
 Deno.test("app env changes a host that was down, unless that has a .env of its own", async () => {

@@ -15,7 +15,7 @@ releaseScenario(
     await fleet.rollBackTo("v1", "-node=w2");
     await fleet.finish(fleet.world.type(w1, "event deploy v3"));
     await fleet.world.pass(6_000);
-    await fleet.rollOut("v4");
+    await fleet.rollOut("v4", "-retain=false");
     await fleet.rollBack();
     await fleet.endsOn({ w1: "v3", w2: "v3" }, "v1");
   },

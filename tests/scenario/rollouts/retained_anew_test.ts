@@ -126,14 +126,14 @@ releaseScenario(
     await fleet.leave(w2);
     match(
       (await fleet.failOn(w1, "v1", "-auto-rollback")).sequel.output,
-      /v2 will not be retained, because it may not be meant for w2[^]*Warning: 'v1' is still retained/,
+      /v2 will not be retained, because it may not be meant for w2[^]*\n'v1' is still retained/,
     );
     await fleet.start(w2);
     await fleet.endsOn({ w1: "v2", w2: "v1" }, "v1");
   },
 );
 
-const STILL_RETAINED = /^Warning: v2 is still retained from an earlier rollback, .* with -retain$/m;
+const STILL_RETAINED = /^'v2' is still retained, .* to all hosts with -retain$/m;
 
 /** The rollback to v2 fails on w1, which never had it, but retains it because it works on w2. */
 async function retainByFailedRollback(fleet, w1) {
@@ -146,16 +146,18 @@ async function retainByFailedRollback(fleet, w1) {
 }
 
 releaseScenario(
-  "A rollback warns if a failed rollback's version stays retained for a host that is away, and its advice works",
+  "A rollback fails if a failed rollback's version stays retained for a host that is away, and its advice works",
   webHosts(2),
   async (fleet, w1, w2) => {
     await retainByFailedRollback(fleet, w1);
     await fleet.leave(w2);
     const { exitCode, output } = await fleet.rollBack();
-    equal(exitCode, 0);
+    equal(exitCode, 1);
     match(output, STILL_RETAINED);
     await fleet.endsOn({ w1: "v1" }, "v2");
-    match((await fleet.rollBack()).output, STILL_RETAINED);
+    const repeated = await fleet.rollBack();
+    equal(repeated.exitCode, 1);
+    match(repeated.output, STILL_RETAINED);
     await fleet.rollOut("v1", "-retain");
     await fleet.endsOn({ w1: "v1" }, "v1");
   },
@@ -201,8 +203,8 @@ releaseScenario(
   async (fleet) => {
     await fleet.retain("v1", "v2");
     await fleet.rollBack();
-    await fleet.rollOut("v3");
-    await fleet.rollOut("v4");
+    await fleet.rollOut("v3", "-retain=false");
+    await fleet.rollOut("v4", "-retain=false");
     const { exitCode, output } = await fleet.rollBack();
     equal(exitCode, 0);
     equal(output.includes("still retained"), false);
@@ -224,7 +226,7 @@ for (const [what, v2] of [["short", "v2"], ["long", "x".repeat(800)]]) {
       await fleet.rollOut(v2, "-node=w1");
       await fleet.rollOut("v3", "-node=w2");
       const { sequel } = await fleet.failOn(w1, "v1", "-retain", "-auto-rollback");
-      match(sequel.output, /^Warning: 'v1' is still retained, so new hosts will get it/m);
+      match(sequel.output, /^'v1' is still retained, so new hosts will get it\. .* with -retain$/m);
       await fleet.endsOn({ w1: v2, w2: "v3" }, "v1");
     },
   );

@@ -202,7 +202,7 @@ releaseScenario(
       (await fleet.failOn(w1, version, "-auto-rollback")).sequel.output.includes("is still retained");
     await fleet.retain("v1");
     equal(await warns("v2"), false);
-    await fleet.rollOut("v3");
+    await fleet.rollOut("v3", "-retain=false");
     equal(await warns("v4"), true);
     await fleet.endsOn({ w1: "v3", w2: "v3" }, "v1");
   },

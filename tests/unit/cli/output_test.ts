@@ -1,8 +1,9 @@
+import { goJson, type JsonValue } from "../../../lib/cli/go_json.ts";
 import { deepEqual, equal, throws } from "../../support/assert.ts";
 import { fc } from "../../support/property.ts";
 import { CommandFailure } from "../../../lib/cli/command.ts";
 import { ParsedFlags } from "../../../lib/cli/flags.ts";
-import { columnize, goJson, type JsonValue, readFormat } from "../../../lib/cli/output.ts";
+import { columnize, readFormat } from "../../../lib/cli/output.ts";
 
 Deno.test("columnize() aligns columns two spaces apart, counting code points", () => {
   equal(

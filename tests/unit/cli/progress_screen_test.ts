@@ -1,5 +1,6 @@
 /** What the screen of a rollout prints while a service crashes in a loop. */
 import { ProgressScreen } from "../../../lib/cli/deploy/progress_screen.ts";
+import { parseFlags } from "../../../lib/cli/flags.ts";
 import { excerptOf } from "../../../lib/deploy/model/log_lines.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { FakePlatform } from "./fake_platform.ts";
@@ -18,7 +19,7 @@ const LOGS = {
 for (const [kind, linesOf] of Object.entries(LOGS)) {
   Deno.test(`A crash loop's explanation is printed once, and after that only its new lines: ${kind}`, () => {
     const fake = new FakePlatform();
-    const screen = new ProgressScreen(fake.platform, true);
+    const screen = new ProgressScreen({ platform: fake.platform, flags: parseFlags([], []) });
     const show = (explanation) => {
       const host = {
         member: "web1",

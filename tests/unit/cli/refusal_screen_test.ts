@@ -1,5 +1,6 @@
 /** What a rollout prints when hosts fail to verify or prepare a version. */
 import { ProgressScreen } from "../../../lib/cli/deploy/progress_screen.ts";
+import { parseFlags } from "../../../lib/cli/flags.ts";
 import { RunOutput } from "../../../lib/deploy/host/run_output.ts";
 import { prepareFailure } from "../../../lib/handlers/prepare_failure.ts";
 import { equal } from "../../support/assert.ts";
@@ -13,7 +14,11 @@ function screenOf(...hosts: { reason: string; output: readonly string[] }[]): st
   const results = hosts.map(({ reason, output }, i) => (
     { member: `web${i + 1}`, status: "failed", durationMs: 0, failure: prepareFailure(reason), output }
   ));
-  new ProgressScreen(fake.platform, true).show({ results, running: [], waiting: "" }, 0, hosts.length);
+  new ProgressScreen({ platform: fake.platform, flags: parseFlags([], []) }).show(
+    { results, running: [], waiting: "" },
+    0,
+    hosts.length,
+  );
   return fake.stdout + fake.stderr;
 }
 
@@ -48,7 +53,7 @@ Deno.test("A failed prepare command shows its output only if that adds to the re
 
 Deno.test("A refusal is not printed as progress while the host is still saving its result", () => {
   const fake = new FakePlatform();
-  const screen = new ProgressScreen(fake.platform, true);
+  const screen = new ProgressScreen({ platform: fake.platform, flags: parseFlags([], []) });
   for (const lastLine of ["compiling", ...refusal(UNSIGNED).output]) {
     const host = { member: "web1", step: "preparing", failure: "", durationMs: 0, lastLine };
     screen.show({ results: [], running: [host], waiting: "" }, 0, 1);

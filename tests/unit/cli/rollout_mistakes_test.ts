@@ -62,11 +62,19 @@ Deno.test("a valid command that only resembles a mistake is sent to the agent", 
   }
 });
 
+const BEGUN = { body: { Result: "true" } };
+
 /** The agent hangs up when it gets the command `last`. */
 function agentOf(version: string, last: string): FakeAgent {
   const report = { body: { Report: JSON.stringify(fakeReport("a", { version })) } };
   return new FakeAgent(({ command }) =>
-    command === "report" ? report : command === last ? { close: true } : undefined
+    command === "report"
+      ? report
+      : command === "rollout-begin"
+      ? BEGUN
+      : command === last
+      ? { close: true }
+      : undefined
   );
 }
 

@@ -36,7 +36,10 @@ function hostOf(word, name = "a") {
 }
 
 /** @param text the hosts a, b, c and so on. */
-function stepFor(text, { batch = 1, batchLease = HELD, isStopped = false, isWanted = false, ...options }) {
+function stepFor(
+  text,
+  { absent = [], batch = 1, batchLease = HELD, isStopped = false, isWanted = false, ...options },
+) {
   const targets = text.split(" ").map((word, index) => hostOf(word, "abcd"[index]));
   const services = new Map(
     targets.flatMap(({ checks }) => checks).map((service) => {
@@ -44,11 +47,19 @@ function stepFor(text, { batch = 1, batchLease = HELD, isStopped = false, isWant
         targets.filter(({ serves }) => serves.includes(service)).map(({ name }) => name),
       );
       const hosts = new Set(targets.filter(({ checks }) => checks.includes(service)).map(({ name }) => name));
-      return [service, { serving, hosts, mostHealthy: hosts.size, mostOffering: hosts.size }];
+      return [service, {
+        serving,
+        hosts,
+        absent,
+        selectedAbsent: absent.length,
+        mostHealthy: hosts.size,
+        mostOffering: hosts.size,
+      }];
     }),
   );
   const settings = {
     version: "v2",
+    batch: `${batch}`,
     minHealthy: "",
     maxFailures: "0",
     skipCurrent: true,

@@ -104,7 +104,7 @@ function mayCatchUp(world: World, { host, handler, name, number, startMs, image 
   const isRetry = Boolean(handler.retries) && previous !== undefined;
   const mayRetain = (command: Command) =>
     command.name === name && command.endMs <= startMs &&
-    (command.has("retain") || command.isRollback) && !(previous && command.hasFollowed(previous)) &&
+    (command.mayRetain || command.isRollback) && !(previous && command.hasFollowed(previous)) &&
     (isRetry || command.endMs > (previous?.startMs ?? 0));
   return handler.retained === true && [...world.commands, ...world.rollouts].some(mayRetain);
 }

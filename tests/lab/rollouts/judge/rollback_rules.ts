@@ -58,7 +58,8 @@ export class RollbackRules {
       skips.some((skip) => skip.payload === payload && skip.atMs < startMs)
     );
     const wasRetained = this.#commands.some((each) =>
-      each.startMs <= startMs && each.payload === payload && each.has("retain") && each.exitCode !== 1
+      each.startMs <= startMs && each.payload === payload && (each.has("retain") || each.isRetained) &&
+      each.exitCode !== 1
     );
     this.#expect(command, "never-worked", hasWorked || wasRetained, `${sends}, which has never worked`);
   }

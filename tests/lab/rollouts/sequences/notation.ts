@@ -22,6 +22,7 @@
  * | word in a command | meaning |
  * |---|---|
  * | `R`, `S`, `A`, `K` | `-retain`, `-skip-current`, `-auto-rollback`, `-keep-files` |
+ * | `D` | no `-retain` flag. A rollout with neither `R` nor `D` has `-retain=false` |
  * | `@a,b`, `max=1` | `-node`, `-max-failures` |
  * | `tag=v1` | `-tag 'version=^v1$'`. Each handler of the sequence then begins by setting that tag |
  * | `app=2`, `env=e2` | `-file=app` and `-file=env` with this content: the code and the secret |
@@ -64,6 +65,7 @@ export interface Order extends Readonly<Partial<Record<typeof SETTINGS[number], 
   /** Empty without `-node`. */
   readonly nodes: readonly string[];
   readonly cannotBuild: boolean;
+  readonly retainsByDefault: boolean;
 }
 
 export interface Incident {
@@ -101,11 +103,20 @@ export function parseStep(text: string): Step {
 }
 
 function orderOf(kind: Order["kind"], text: string, payload: string | undefined, words: string[]): Order {
-  const order = { kind, text, payload, flags: [] as Flag[], nodes: [] as string[], cannotBuild: false };
+  const order = {
+    kind,
+    text,
+    payload,
+    flags: [] as Flag[],
+    nodes: [] as string[],
+    cannotBuild: false,
+    retainsByDefault: false,
+  };
   for (const word of words) {
     const [key, value] = word.split("=");
     if (Object.hasOwn(FLAGS, word)) order.flags.push(FLAGS[word as keyof typeof FLAGS]);
     else if (word.startsWith("@")) order.nodes = word.slice(1).split(",");
+    else if (word === "D") order.retainsByDefault = true;
     else if (word === "nobuild") order.cannotBuild = true;
     else if (SETTINGS.some((each) => each === key) && value) Object.assign(order, { [key!]: value });
     else throw new Error(`Unknown word '${word}' in '${text}'`);

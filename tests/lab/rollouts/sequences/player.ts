@@ -265,12 +265,15 @@ export class Player {
   }
 }
 
-function wordsOf({ kind, flags, nodes, max, tag, drop, upto, stop, crash }: Order): string[] {
+function wordsOf(
+  { kind, flags, nodes, max, tag, drop, upto, stop, crash, retainsByDefault }: Order,
+): string[] {
   if (kind === "event") return [kind, ...flags];
   const observe = `-observe=${upto === "1" || stop ? "5m" : crash === undefined ? "0s" : "10s"}`;
   return [
     ...kind === "restart" ? ["app", kind] : [kind, observe],
     ...flags,
+    ...kind === "rollout" && !flags.includes("-retain") && !retainsByDefault ? ["-retain=false"] : [],
     ...nodes.map((node) => `-node=${node}`),
     ...drop === undefined ? [] : [`-drop=${drop}`],
     ...max === undefined ? [] : [`-max-failures=${max}`],

@@ -76,6 +76,13 @@ export class Command {
     return this.exitCode === 0 || this.exitCode === 2;
   }
 
+  /** True if it retains its version with `-retain`, or would replace a retained version by default. */
+  get mayRetain(): boolean {
+    const isByDefault = this.isRollout && !this.isRollback && !this.hasSelection &&
+      this.values("retain").length === 0;
+    return this.has("retain") || isByDefault;
+  }
+
   get hasSelection(): boolean {
     return this.values("node").length + this.values("tag").length > 0;
   }

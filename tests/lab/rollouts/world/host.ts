@@ -6,6 +6,7 @@ import type { SimDisk } from "../../../../lib/sim/sim_storage.ts";
 import { decodeReply, encodeQuery } from "../../dns_client.ts";
 import { Application, FIRST_VERSION, GOOD, type Release } from "./application.ts";
 import { configOf, type HostSpec } from "./host_spec.ts";
+import type { LateRequests } from "./late_requests.ts";
 import { type Computer, type Executable, Program } from "./program.ts";
 import { type RunOn, Scripts } from "./scripts.ts";
 import { SlowFilePorts } from "./slow_disk.ts";
@@ -21,6 +22,7 @@ export type Run = RunOn<Host>;
 export class Host implements Computer {
   readonly name: string;
   readonly network: SimNetwork;
+  readonly late: LateRequests;
   readonly random: SeededRandom;
   readonly texts = new Map<string, string>();
   readonly disks = new Map<string, SimDisk>();
@@ -78,6 +80,7 @@ export class Host implements Computer {
     this.name = spec.name;
     this.specs = [{ spec, fromMs: -Infinity }];
     this.network = stage.network;
+    this.late = stage.late;
     this.random = new SeededRandom(stage.seed, spec.name);
     this.skewMs = spec.skewMs ?? 0;
     this.hadWrongClock = this.skewMs !== 0;

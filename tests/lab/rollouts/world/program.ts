@@ -9,6 +9,7 @@ import type * as ports from "../../../../lib/platform/platform.ts";
 import type { SimNetwork } from "../../../../lib/sim/sim_network.ts";
 import { SimProcess } from "../../../../lib/sim/sim_process.ts";
 import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
+import type { LateRequests } from "./late_requests.ts";
 import { PipeListener } from "./pipe.ts";
 
 /** A command prints what its leader does within this time. */
@@ -23,6 +24,7 @@ export interface Computer {
   readonly name: string;
   readonly ip: string;
   readonly network: SimNetwork;
+  readonly late: LateRequests;
   readonly random: Random;
   /** A released version, as long as the host has that in place of this one. */
   readonly oldExecutable: Executable | undefined;
@@ -161,6 +163,7 @@ export class Program {
         this.#later(() => {
           const transport = network.attach(Address.fromHost(host, port), this.process);
           this.#sockets.push(transport);
+          this.#computer.late.intercept(transport);
           return Object.assign(transport, { counters: new TransportCounters() });
         }),
       listenStream: (_host, port) => this.#rpc = new PipeListener(port, this.#wake),

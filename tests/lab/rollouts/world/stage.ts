@@ -3,10 +3,12 @@ import { Timer } from "../../../../lib/base/timer_heap.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../../lib/sim/sim_network.ts";
 import type { Release } from "./application.ts";
+import { LateRequests } from "./late_requests.ts";
 import { Spans } from "./spans.ts";
 
 export class Stage {
   readonly network: SimNetwork;
+  readonly late: LateRequests;
   /** A version that is not listed is good. */
   readonly releases = new Map<string, Release>();
   /** When the network had a fault. */
@@ -20,6 +22,7 @@ export class Stage {
 
   constructor(readonly seed: number) {
     this.network = new SimNetwork(new SimClock(), seed);
+    this.late = new LateRequests(this.network);
   }
 
   get nowMs(): number {

@@ -1,0 +1,97 @@
+/** Answers the requests that stop rollouts. They come from `serf rollout -stop`, and from rollbacks. */
+import { CAPABILITY } from "../../peers/capability.ts";
+import { isCallable } from "../../peers/roster.ts";
+import { SENDER_LENGTH_MAX } from "../../retained/entry.ts";
+import type { Host } from "../host/host.ts";
+import type { HostState } from "../host/host_state.ts";
+import type { Run } from "../host/run.ts";
+import type { Leader } from "../leader/leader.ts";
+import type { GrantedLeases } from "../leases/granted_leases.ts";
+import type { Lease } from "../leases/lease.ts";
+import { failureOf, FIXED_TEXTS } from "../model/failure.ts";
+import { userOf } from "../model/labels.ts";
+import { requesterText } from "../model/run_text.ts";
+import { GET_TICKET, STOP, type StopReply, type StopRequest } from "../peers/calls.ts";
+import type { Cluster } from "../peers/cluster.ts";
+
+export class StopAnswers {
+  readonly #cluster: Cluster;
+  readonly #host: Host;
+  readonly #state: HostState;
+  readonly #leader: Leader;
+  readonly #leases: GrantedLeases;
+  /** Tells this process's tickets from those of an earlier one, whose clock had another origin. */
+  readonly #process: number;
+
+  constructor(
+    cluster: Cluster,
+    host: Host,
+    state: HostState,
+    leader: Leader,
+    leases: GrantedLeases,
+    process: number,
+  ) {
+    this.#cluster = cluster;
+    this.#host = host;
+    this.#state = state;
+    this.#leader = leader;
+    this.#leases = leases;
+    this.#process = process;
+  }
+
+  serve(): void {
+    const { calls, clock } = this.#cluster;
+    calls.serve(GET_TICKET, () => ({ process: this.#process, atMs: clock.nowMs() }));
+    calls.serve(STOP, (request) => this.#stop(request));
+  }
+
+  #stop(request: StopRequest): StopReply {
+    const { name, kill, by, from, sparesWaiting, spared, ticket } = request;
+    const requester = requesterText({ by: userOf(by), from: from.slice(0, SENDER_LENGTH_MAX) });
+    // The previous release sends no ticket.
+    const beforeMs = ticket === undefined
+      ? Infinity
+      : ticket.process === this.#process
+      ? ticket.atMs
+      : -Infinity;
+    const stopped = this.#leader.stop(
+      { ...request, why: `It was stopped ${requester}`, beforeMs },
+      sparesWaiting,
+    );
+    const { stamps, away } = this.#revokeLeases(request, beforeMs);
+    // A revoked rollout's run may have begun since the ticket was issued.
+    const isMeant = ({ request: { trigger, revision }, openedMs }: Run) =>
+      trigger === "rollout"
+        ? !spared.includes(revision!.stamp) && (openedMs <= beforeMs || stamps.includes(revision!.stamp))
+        : openedMs <= beforeMs;
+    const runs = kill ? this.#state.runs.all.filter((run) => run.request.name === name && isMeant(run)) : [];
+    for (const run of runs) run.kill(failureOf(`${FIXED_TEXTS.killed} ${requester}`, "killed"));
+    this.#host.handlers.startAll();
+    return { capability: CAPABILITY, ...stopped, hasKilled: runs.length > 0, away };
+  }
+
+  /**
+   * Keeps a request to start a run, which may be on its way, from taking effect. Also frees the leases of an absent
+   * leader, which may never return to release them.
+   */
+  #revokeLeases(
+    { name, targets, kill, sparesWaiting, spared }: StopRequest,
+    beforeMs: number,
+  ): { stamps: number[]; away: string[] } {
+    const { roster } = this.#cluster;
+    const running = this.#leases.running;
+    const orphans: Lease[] = [];
+    const stamps = this.#leases.revoke(name, beforeMs, (lease, stamp) => {
+      const isTarget = lease.claims.length > 0;
+      if (targets !== undefined && !(isTarget && targets.includes(roster.localMember().name))) return false;
+      const leader = roster.member(lease.from);
+      if (leader !== undefined && isCallable(leader)) {
+        return isTarget && (kill || !sparesWaiting) && !spared.includes(stamp);
+      }
+      if (running.includes(lease)) orphans.push(lease);
+      return true;
+    });
+    for (const { ownerId } of orphans) this.#leases.revokeBatch(ownerId);
+    return { stamps, away: orphans.map(({ from }) => from) };
+  }
+}

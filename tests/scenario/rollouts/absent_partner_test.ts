@@ -1,0 +1,80 @@
+/** A rollout keeps the last healthy host in service while its partner is down. */
+import { deepEqual, equal, match } from "../../support/assert.ts";
+import { watchDns, webHosts } from "./fleets.ts";
+import { CI_FLAGS, releaseScenario } from "./releases.ts";
+
+async function kill({ world }, host) {
+  host.killAgent();
+  await world.pass(30_000);
+}
+
+for (const [how, takeDown] of [["failed", kill], ["left", (fleet, host) => fleet.leave(host)]]) {
+  releaseScenario(
+    `A rollout waits, and says why at once, if the other host has ${how}`,
+    webHosts(2),
+    async (fleet, w1, w2) => {
+      const { world, lb } = fleet;
+      await fleet.retain("v1");
+      await takeDown(fleet, w2);
+      const dns = watchDns(world, lb);
+      match(
+        (await fleet.attempt("v2", "-dry-run")).output,
+        /^Warning: the rollout would wait, .* w2 is down/m,
+      );
+      for (const flags of [CI_FLAGS, ["-batch=1"], ["-batch=50%"], ["-node=w1"]]) {
+        equal((await fleet.attempt("v2", "-wait=20s", ...flags)).exitCode, 1);
+      }
+      deepEqual([dns.least, w1.payloads], [1, ["v1"]]);
+      const waiting = fleet.begin("v2");
+      await world.pass(1_000);
+      match(waiting.output, /-min-healthy=0 lets it go anyway.* run `serf force-leave -prune w2`/);
+      await world.run(lb, "force-leave -prune w2");
+      await fleet.finish(waiting);
+      deepEqual(w1.payloads, ["v1", "v2"]);
+    },
+  );
+}
+
+releaseScenario(
+  "A leader that joined after the other host had failed waits too",
+  webHosts(2),
+  async (fleet, w1, w2) => {
+    await fleet.retain("v1");
+    await kill(fleet, w2);
+    fleet.lb.rebuild();
+    await fleet.start(fleet.lb);
+    match((await fleet.attempt("v2", "-wait=5s")).output, /^Gave up .* w2 is down/m);
+    deepEqual(w1.payloads, ["v1"]);
+  },
+);
+
+releaseScenario(
+  "A host that is down blocks neither an explicit choice, a rollback nor a repair",
+  webHosts(2),
+  async (fleet, w1, w2) => {
+    await fleet.retain("v1");
+    await kill(fleet, w2);
+    await fleet.rollOut("v2", "-min-healthy=0");
+    await fleet.rollOut("v3", "-batch=100%");
+    await fleet.rollBack();
+    w1.application.stop();
+    await fleet.world.pass(7_000);
+    await fleet.rollOut("v4");
+    deepEqual(w1.payloads, ["v1", "v2", "v3", "v2", "v4"]);
+  },
+);
+
+releaseScenario(
+  "A host that left over ten minutes ago, or was drained first, blocks no rollout",
+  webHosts(3),
+  async (fleet, _w1, w2, w3) => {
+    const { world } = fleet;
+    await fleet.leave(w2);
+    await world.pass(600_000);
+    await world.run(w3, "drain");
+    w3.drained.get("web").set(true, world.nowMs);
+    await world.pass(3_000);
+    await fleet.leave(w3);
+    await fleet.rollOut("v1", "-wait=5s");
+  },
+);
