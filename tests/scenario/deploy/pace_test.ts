@@ -222,13 +222,14 @@ Deno.test("A leader on the minority side of a partition retains a version only w
   const fleet = await new Fleet(3).start();
   const [a, ...others] = fleet.hosts;
   fleet.network.faults.partition([[`${a.ip}:7946`], others.map(({ ip }) => `${ip}:7946`)]);
+  const alone = { retain: true, minHealthy: "0" };
   for (const options of [{}, { filterNodes: ["h0"] }]) {
-    const { summary, fault } = await endOf(fleet, await start(fleet, a, "v1", { retain: true, ...options }));
+    const { summary, fault } = await endOf(fleet, await start(fleet, a, "v1", { ...alone, ...options }));
     match(`${summary}. ${fault}`, /Not retained.*-retain-minority/);
     await fleet.pass(60_000);
   }
   match(
-    (await endOf(fleet, await start(fleet, a, "v1", { retain: true, retainMinority: true }))).summary,
+    (await endOf(fleet, await start(fleet, a, "v1", { ...alone, retainMinority: true }))).summary,
     /\. Retained$/,
   );
 });

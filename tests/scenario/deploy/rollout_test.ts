@@ -87,6 +87,9 @@ Deno.test("The plan lists a service as interrupted if all its healthy hosts coul
   deepEqual(await interrupted({ batch: "2", filterNodes: ["h0"] }), []);
   await fleet.until(h1!.agent.hostServices.drain(true));
   await fleet.pass(2_000);
+  deepEqual(await interrupted(), [], "it would wait for h2");
+  h0!.agent.serf.forceLeave("h2", true, () => {});
+  await fleet.pass(5_000);
   deepEqual(await interrupted(), ["web"]);
 });
 

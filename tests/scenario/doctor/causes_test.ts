@@ -68,11 +68,11 @@ visit(
 );
 
 visit(
-  "it reports differing versions when a new host catches up after a rollout without -retain",
+  "it reports differing versions when a new host catches up after a rollout with -retain=false",
   withNewHost(),
   async (world, lb, w1, _w2, w3) => {
     await retain(world, "v1");
-    await world.run(lb, "rollout -observe=0s deploy v2");
+    await world.run(lb, "rollout -observe=0s -retain=false deploy v2");
     deepEqual((await diagnosis(world)).findings, []);
     world.release("v1", { runMs: 15_000 });
     w3.start();

@@ -50,6 +50,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     plan.wayBack.withheld.member plan.wayBack.withheld.failure
     plan.wayBack.present.version plan.wayBack.present.members plan.fallback.others plan.wayBack.advice
     plan.label plan.fallback.label plan.wayBack.changedFiles plan.kept.from plan.kept.names
+    plan.retentionObstacle plan.wayBack.valueFault end.valueFault
     plan.forgotten plan.fallback.files sending.id sending.files.name sending.lacking.member`,
   "rollout-watch": `name version by from results.member running.member running.step waiting pending
     label autoRollback.version autoRollback.end.summary autoRollback.end.fault
@@ -115,7 +116,10 @@ Deno.test("every text field that a guest can read is on the list of harmless fie
     const harmless = HARMLESS[name]?.split(/\s+/) ?? [];
     const shown = JSON.stringify(guestView(schema, sampleOf(schema, "")));
     for (const [, path] of shown.matchAll(/shown: ([\w.]*)/g)) {
-      if (!harmless.includes(path!)) unlisted.push(`${name}: ${path}`);
+      // `recordedRollout` has the same schema as `rollouts`.
+      if (!harmless.includes(path!.replace(/^recordedRollout\./, "rollouts."))) {
+        unlisted.push(`${name}: ${path}`);
+      }
     }
   }
   deepEqual(unlisted, []);

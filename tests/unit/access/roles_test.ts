@@ -32,6 +32,7 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "retained-delete",
     "rollback",
     "rollout",
+    "rollout-begin",
     "rollout-stop",
     "upload",
     "upload-begin",
