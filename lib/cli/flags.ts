@@ -135,11 +135,6 @@ export class ParsedFlags {
     return this.#typed<string[]>(name, (value) => Array.isArray(value));
   }
 
-  /** Returns a copy with overridden flags and new literal arguments, so that one command can run another. */
-  with(values: Readonly<Record<string, FlagValue>>, rest: readonly string[]): ParsedFlags {
-    return new ParsedFlags(new Map([...this.#values, ...Object.entries(values)]), rest, [], [], "", true);
-  }
-
   #typed<T extends FlagValue>(name: string, fits: (value: FlagValue) => boolean): T | undefined {
     const value = this.get(name);
     assert(value === undefined || fits(value), `flag -${name} is read as its kind`);
