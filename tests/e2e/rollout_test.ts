@@ -222,7 +222,7 @@ testOurs(
       const outage =
         "Warning: no host may be left to serve web during a drain. To avoid downtime, run the service on a second host\n";
       equal(notes(await rollout(agent, "deploy", "v2")), outage);
-      const back = await rollout(agent, "deploy", "v1");
+      const back = await rollout(agent, "-retain=false", "deploy", "v1");
       equal(back.code, 0);
       match(back.stderr, /^Warning: 'v2' is still retained, so new hosts will get it/m);
       equal(notes(await rollout(agent, "-retain", "deploy", "v1")), outage);

@@ -39,6 +39,18 @@ releaseScenario(
 );
 
 releaseScenario(
+  "Repeating the retained version does not make a host that was down deploy it again",
+  webHosts(3),
+  async (fleet, w1) => {
+    await fleet.retain("v1");
+    await fleet.leave(w1);
+    equal((await fleet.rollOut("v1")).summary, "Done: 2 ok. Left the cluster: w1");
+    await fleet.start(w1);
+    deepEqual(w1.payloads, ["v1"]);
+  },
+);
+
+releaseScenario(
   "A rollout in a minority deploys, says that it has not retained, and exits with 2",
   webHosts(5),
   async (fleet, ...hosts) => {
