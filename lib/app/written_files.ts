@@ -37,7 +37,9 @@ const BUILT_FILES = "built-files";
 const IGNORED = [
   "./tmp", "./temp", "./log", "./logs", "./cache", "./storage/logs", "./storage/framework", "./bootstrap/cache",
   "./var/cache", "./var/log", "./vendor/bundle", "./venv", "*/tmp/cache", "*/tmp/pids", "*/log/*.log", "*/logs/*.log",
-  "*/.cache", "*/.next", "*/.venv", "*/__pycache__", "*/node_modules",
+  "*/.cache", "*/.venv", "*/__pycache__", "*/node_modules",
+  // Not all of `.next`: a standalone Next.js server runs in `.next/standalone`, and writes its data there.
+  "*/.next/cache", "*/.next/server", "*/.next/static",
 ];
 /** Only at the top level: deeper down, LevelDB and RocksDB keep data in files named `*.log`. */
 const IGNORED_AT_TOP = /^[^/]*\.(?:log(?:\.\d+)?|pid)$/;

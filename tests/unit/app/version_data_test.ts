@@ -79,6 +79,13 @@ testHost("temporary files, logs, caches and linked files are ignored", async (ho
   equal(await host.sh("ls data; test ! -e rescued"), "a.db");
 });
 
+testHost("a standalone Next.js server's data counts, but not its rendered pages", async (host) => {
+  await deployAll(host, "v1");
+  const paths = ["shop.db", ".next/cache/a", ".next/server/app/index.html"];
+  await inApp(host, paths.map((path) => database(`.next/standalone/${path}`)).join("; "));
+  match(await host.refusal(await host.pack("v2")), /persist shop \.next\/standalone\/shop\.db$/m);
+});
+
 testHost(
   "written files are named in the result, and moved aside when their version is deleted",
   async (host) => {
