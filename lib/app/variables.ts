@@ -94,7 +94,7 @@ export function isWritable(value: string): boolean {
 function written(name: string, value: string, advice: string, comment = ""): string {
   const escaped = value.replaceAll("\n", "\\n").replaceAll("\r", "\\r");
   // Outside single quotes, these characters could be expanded or refused.
-  const mark = (form: string) => /[$`\\]/.test(form) || !form.startsWith('"') ? LITERAL_COMMENT : "";
+  const mark = (form: string) => /[$`\\]/.test(value) || !form.startsWith('"') ? LITERAL_COMMENT : "";
   const others = [`"${escaped}"`, `\`${value}\``, value].map((form) => form + mark(form));
   const valueIn = (line: string) =>
     entriesOf(decodeSavedText(ENV_FILE, new TextEncoder().encode(`${name}=${line}\n`)))[0]!.value;

@@ -20,6 +20,7 @@ const EDITS = [
   ["removes every definition", "A='1\n2' # why\nB=2\nA=3", { A: undefined }, "B=2\n"],
   ["appends after a last line without a line ending", "# end", { A: "" }, "# end\nA=''\n"],
   ["starts an empty file", "", { A: "it's $&" }, 'A="it\'s $&" # serf: literal\n'],
+  ["adds no comment to a value that needs none", "", { A: "it's\r" }, 'A="it\'s\\r"\n'],
   ["converts a file from Windows", "\ufeffA=1\r\nB=2\r\n", { A: "x" }, "A='x'\nB=2\n"],
 ];
 
