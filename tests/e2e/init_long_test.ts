@@ -376,7 +376,8 @@ testInit("a second agent on a host gets ports of its own, or no files", async (o
   for (const command of [join, "serf init -dir=d"]) {
     await one.refuses(command, /^Port 7946 is already in use .* -port, or stop that program/);
   }
-  await one.run("test ! -e d");
+  await one.run(`test ! -e d && mkdir d && echo '{"log_level": "info"}' >d/own.json`);
+  await one.refuses(join, /^Port 7946 is already in use/);
   const output = await one.run(`${join} -port=7947`);
   ok(!output.includes("Warning"), output);
   await one.startAgent();

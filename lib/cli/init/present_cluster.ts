@@ -45,6 +45,7 @@ export async function keysInFiles(values: ConfigValues, files: Files): Promise<P
 }
 
 export interface RunningAgent {
+  readonly name: string | undefined;
   /** Undefined if the agent has no key and no peers. */
   readonly keys: PresentKeys | undefined;
   /** The gossip port that the agent advertises. */
@@ -81,12 +82,13 @@ export async function askAgent(
 
 async function readAgent(client: RpcClient, source: string, leave: string): Promise<RunningAgent> {
   const [stats, members] = await Promise.all([client.stats(), client.members()]);
-  const port = members.find(({ name }) => name === stats.get("agent")?.get("name"))?.port;
+  const name = stats.get("agent")?.get("name");
+  const port = members.find((member) => member.name === name)?.port;
   if (stats.get("serf")?.get("encrypted") === "true") {
     const fingerprints = await client.report().then(({ keys }) => keys, () => []);
-    return { keys: { source, areInUse: true, fingerprints }, port };
+    return { name, keys: { source, areInUse: true, fingerprints }, port };
   }
-  if (members.filter(({ status }) => status !== "left").length <= 1) return { keys: undefined, port };
+  if (members.filter(({ status }) => status !== "left").length <= 1) return { name, keys: undefined, port };
   throw inOpenCluster(`${source} lists other members`, leave);
 }
 

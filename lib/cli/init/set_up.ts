@@ -128,7 +128,8 @@ class SetUp {
     const layer = facts === undefined ? {} : readConfigPaths([directory], this.#files, () => {});
     const present = mergeLayers(DEFAULTS, layer);
     const inFiles = await this.#keysInFiles(present);
-    const agent = inFiles === undefined ? await this.#askAgent(layer) : undefined;
+    const found = inFiles === undefined ? await this.#askAgent(layer) : undefined;
+    const agent = found !== undefined && this.#isOtherAgent(found, present) ? undefined : found;
     const keys = inFiles ?? agent?.keys;
     if (keys === undefined) {
       await this.#create(present, layer, agent);
@@ -172,6 +173,14 @@ class SetUp {
     const address = flags.text("rpc-addr") ?? own;
     const host = user === undefined ? platform : withTokenDirectory(platform, tokens!);
     return address === undefined ? undefined : await askAgent(this.#context, { address, host });
+  }
+
+  /** With `-dir`, an agent whose key is not in the files may run from another directory. Only the flags can tell. */
+  #isOtherAgent({ name, keys, port }: RunningAgent, present: ConfigValues): boolean {
+    if (this.#places.user !== undefined || keys === undefined) return false;
+    const ownPort = gossipPortOfAgent(port, present);
+    return (this.#flagged.nodeName ?? name) !== name ||
+      (this.#context.flags.int("port") ?? ownPort) !== ownPort;
   }
 
   #requireNoFile(path: string, fault: string): void {
