@@ -71,6 +71,8 @@ async function confinedCommands(host: BootedDebian): Promise<void> {
   await host.run(
     `printf '%s\\n' PORT=9 'A="$(touch /var/tmp/ran)"' LD_PRELOAD=/nothing.so SYSTEMD_PAGER=x >/root/.env`,
   );
+  match(await failure(host, `${ROLLOUT} -file=.env shop v1`), /FAILED .*\.env, line 2: commands are not run/);
+  await host.run(`sed -i "s/\\"/'/g" /root/.env`);
   match(await host.run(`${ROLLOUT} -file=.env shop v1`), /installed v1\. PORT in \.env is ignored/);
   equal(
     await host.run(`cat ${ROOT}/data/report`),

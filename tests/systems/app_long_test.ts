@@ -10,7 +10,7 @@ import { downloadWithDependencies } from "./downloads.ts";
 
 const [ADD_SHOP, _PROCFILE, DEPLOY, LOGS, ADD_BLOG, HTTPS, KEEP_ASSETS, STICKY, ...OTHERS] = codeBlocks(
   await readDocument("docs/apps.md") + await readDocument("docs/https.md"),
-).filter(({ notRun }) => !/(?:app_(?:env|results|run|single_host)|guides)_long_test/.test(notRun));
+).filter(({ notRun }) => !/(?:app_(?:data|env|results|run|single_host)|guides)_long_test/.test(notRun));
 const NAMES = ["lb", "web1", "web2", "web3"];
 const DATA = "/var/lib/serf-apps/shop/data";
 const ROLLOUT = "cd /root; serf rollout -retain -auto-rollback -observe=1s -file=app.tar.gz";
@@ -177,7 +177,8 @@ async function failedPreparations(lb: BootedDebian, web1: BootedDebian): Promise
     "systemctl show -P InvocationID shop-web shop-worker; journalctl -u serf | grep -c 'EventMemberUpdate: web1'";
   const before = await web1.run(state);
   await packVersion(lb, "v2");
-  match(await failure(lb, `${ROLLOUT} shop v2`), /web1 +FAILED .*has no \.env, .* -keep-files/);
+  match(await failure(lb, `${ROLLOUT} shop v2`), /lacks the file \.env, which web1 and web2 .* -keep-files/);
+  match(await failure(lb, `${ROLLOUT} -drop=.env shop v2`), /web1 +FAILED .*has no \.env, .* -keep-files/);
   await packVersion(lb, "v2", { Procfile: PROCFILE.replace("python3 -m venv", "python3 -m vnev") });
   const build = await failure(lb, `${ROLLOUT} -file=.env shop v2`);
   match(
