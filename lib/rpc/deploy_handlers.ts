@@ -1,7 +1,11 @@
 /** Handles the RPC commands for rollouts and retained values (events that are kept for hosts that missed them). */
 import type { CommandUpload } from "../deploy/file_sets/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
-import type { Announcement, StartingCommand } from "../deploy/leader/starting_commands.ts";
+import {
+  type Announcement,
+  cancelledText,
+  type StartingCommand,
+} from "../deploy/leader/starting_commands.ts";
 import { versionOf } from "../retained/payload_version.ts";
 import type { RolloutPlan } from "../deploy/model/progress.ts";
 import { PIECE_BYTES } from "../transfer/file_set.ts";
@@ -31,7 +35,7 @@ class DeployAttachment implements SessionAttachment {
   /** @throws {Error} if the command was cancelled. */
   checkCommand(): void {
     const why = this.command?.why;
-    if (why) throw new Error(`${why} before it reached any host`);
+    if (why) throw new Error(cancelledText(why));
   }
 
   endCommand(): void {

@@ -32,7 +32,7 @@ export default defineCommand({
     ...RPC_FLAGS,
   ],
 }, (context) => {
-  const { flags, platform: { ui, clock } } = context;
+  const { flags, platform: { ui, clock }, result } = context;
   const format = readFormat(flags);
   const [name, ...more] = flags.rest;
   const deleted = flags.text("delete");
@@ -46,7 +46,8 @@ export default defineCommand({
       if (!await orFailIfUnsupported("Error deleting the value", client.deleteRetained(deleted))) {
         throw missing(deleted);
       }
-      return ui.out(printable`Deleted the retained value '${deleted}'\n`);
+      result.say(printable`Deleted the retained value '${deleted}'`);
+      return void result.end(0);
     }
     const all = await orFailIfUnsupported("Error querying agent", client.retained());
     const values = all.filter((value) => name === undefined || value.name === name);

@@ -3,6 +3,7 @@
  * which member started the rollout.
  */
 import { printableLine } from "../../base/printable.ts";
+import type { Deployed } from "../../deploy/model/inventory.ts";
 import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";
 import type { HostResult, RolloutView } from "../../deploy/model/progress.ts";
@@ -18,6 +19,9 @@ import { ProgressScreen } from "./progress_screen.ts";
 import { requesterOf } from "./requester.ts";
 import { reasonsOf } from "./rollout_text.ts";
 
+/** Each poll asks all members. */
+const STARTING_POLL_MS = 1_000;
+
 /** @returns the rollout's exit code. A rollout that was rolled back automatically counts as a failure. */
 export async function watchRollout(
   context: CommandContext,
@@ -25,10 +29,7 @@ export async function watchRollout(
   name: string,
 ): Promise<number> {
   const { platform: { ui }, result } = context;
-  const deployed = await orFailIfUnsupported(
-    "Error querying agent",
-    client.ask("deployed", { name, withHistory: false }),
-  );
+  const deployed = await surveyOnceStarted(context, client, name);
   const found = deployed.recordedRollout ?? deployed.rollouts[0];
   if (found === undefined) throw new CommandFailure(noRolloutText(name, absentTexts(deployed)));
   ui.err(headText(found));
@@ -44,6 +45,34 @@ export async function watchRollout(
     ...view,
     ...rollback && { autoRollback: rollback },
   });
+}
+
+/**
+ * Waits while the only rollout is one that is still uploading or planning.
+ * @throws {CommandFailure} if that ends without a trace, because an older rollout's result would then be mistaken for its own.
+ */
+async function surveyOnceStarted(
+  { platform: { clock, ui } }: CommandContext,
+  client: RpcClient,
+  name: string,
+): Promise<Deployed> {
+  const ask = () =>
+    orFailIfUnsupported("Error querying agent", client.ask("deployed", { name, withHistory: false }));
+  const isWaiting = ({ starting, rollouts }: Deployed) =>
+    starting !== undefined && rollouts.every(({ end }) => end);
+  const beganMs = clock.nowMs();
+  let deployed = await ask();
+  if (!isWaiting(deployed)) return deployed;
+  ui.err(
+    printable`Waiting for a rollout of '${name}' that is starting on ${listNames(deployed.starting!)}\n`,
+  );
+  while (isWaiting(deployed)) {
+    await sleep(clock, STARTING_POLL_MS);
+    deployed = await ask();
+  }
+  const found = deployed.recordedRollout ?? deployed.rollouts[0];
+  if (found && (found.end === undefined || found.ageMs <= clock.nowMs() - beganMs)) return deployed;
+  throw new CommandFailure("The command ended before it started a rollout. See its output for the reason");
 }
 
 function headText(view: RolloutView): string {

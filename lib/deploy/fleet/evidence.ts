@@ -86,7 +86,7 @@ export interface FleetEvidence {
   readonly batch: number;
   readonly settings: Pick<
     Settings,
-    "version" | "batch" | "minHealthy" | "maxFailures" | "skipCurrent" | "retain" | "takesBack"
+    "version" | "batch" | "hasBatch" | "minHealthy" | "maxFailures" | "skipCurrent" | "retain" | "takesBack"
   >;
 }
 

@@ -6,6 +6,7 @@ import type { RunRequest } from "../model/run_request.ts";
 import { withCursors } from "../records/handler_cursors.ts";
 import { type NameRecord, nextRun, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
+import { deploys } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import type { HostHistory } from "./host_history.ts";
 import { cursorFor, type DeploymentState, failedAttempt, isCopyOf } from "./verdict.ts";
@@ -138,7 +139,10 @@ export class RunRecord {
     const revision = this.#request.revision ?? (isCopyOf(this.#request, value) ? value!.revision : undefined);
     const failed = trigger === "catch-up" ? failedAttempt(deployment) : undefined;
     this.#hasBegunBefore = failed !== undefined && !failed.hasNotBegun;
-    const { otherFailure } = trigger === "catch-up" && lastWithHandlers(record) || {};
+    const hasOther = deployment.configured.some((handler) =>
+      !handler.retained && deploys(handler, record.name)
+    );
+    const { otherFailure } = trigger === "catch-up" && hasOther && lastWithHandlers(record) || {};
     return {
       ...nextRun(record, wallMs),
       ...otherFailure && { otherFailure },

@@ -3,6 +3,7 @@
  * a command must not exit with code 0 if that is a version which it has replaced, or one whose files nobody can find.
  */
 import { versionIn } from "../../retained/entry.ts";
+import { hasExtension } from "../../serf/extension.ts";
 import { Fleet } from "../fleet/fleet.ts";
 import { askHistory } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
@@ -25,9 +26,9 @@ interface Ending {
 
 /** @returns what is wrong and how to fix it, or undefined. */
 export async function findValueFault(leader: LeaderContext, ending: Ending): Promise<string | undefined> {
-  const { settings, fleet: { members, facts }, isRetained, obstacle } = ending;
+  const { settings, fleet, isRetained, obstacle } = ending;
   const { name } = settings;
-  if (isRollback(settings) ? members.outside.length > 0 : !replacesValue(settings)) return undefined;
+  if (isRollback(settings) ? mayLeaveOutHosts(fleet) : !replacesValue(settings)) return undefined;
   if (leader.retained.table.valueOf(name) === undefined) return undefined;
   const history = isRetained ? undefined : await askAll(leader, settings);
   const entry = leader.retained.table.valueOf(name);
@@ -53,11 +54,19 @@ export async function findValueFault(leader: LeaderContext, ending: Ending): Pro
   }
   const hasFiles =
     history?.hosts.values().map(lastRunOf).some((run) => run?.version === version && run.files) ??
-      (settings.files !== "" && facts.values().some(({ takesFiles }) => takesFiles));
+      (settings.files !== "" && fleet.facts.values().some(({ takesFiles }) => takesFiles));
   if (!hasFiles || await leader.files.search.byRevision({ name, version, revision: entry.revision })) {
     return undefined;
   }
   return `No member knows the files of the retained version ${label}, so new hosts cannot install it. To fix that, ${remedy}`;
+}
+
+/** True if a member outside the selection is a target, or cannot say whether it is one. */
+function mayLeaveOutHosts({ members: { all, selected }, facts }: Fleet): boolean {
+  const inside = new Set(selected);
+  return all.some((member) =>
+    !inside.has(member) && (facts.get(member.name)?.isTarget ?? hasExtension(member))
+  );
 }
 
 /** Ignores the filters, because a handler may have changed the tags that selected its host. */

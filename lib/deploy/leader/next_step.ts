@@ -8,7 +8,6 @@
  */
 import { listNames } from "../../base/human_text.ts";
 import { drainClaim, REBOOT_CLAIM } from "../leases/lease.ts";
-import { ROLLOUT_OPTIONS } from "../model/options.ts";
 import { isAtWork, isOpen } from "../model/phases.ts";
 import type { SkippedHost } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";
@@ -258,7 +257,7 @@ function minimumOf(service: string, { services, settings, batch, targets }: Flee
   if (settings.minHealthy !== "") return amountOf(settings.minHealthy, mostOffering, Math.ceil);
   if (isRollback(settings)) return Number(mostHealthy >= 2 && batch < targets.length);
   const all = targets.length + selectedAbsent;
-  const coversAll = settings.batch !== ROLLOUT_OPTIONS.batch.default && amountOf(settings.batch, all) >= all;
+  const coversAll = settings.hasBatch && amountOf(settings.batch, all) >= all;
   return Number(mostHealthy + absent.length >= 2 && !coversAll);
 }
 

@@ -8,7 +8,7 @@ import { userOf } from "../model/labels.ts";
 import { areFew, type Release } from "../model/release.ts";
 import { markOfRollout } from "../model/release_outcome.ts";
 import type { CommonRequest } from "../model/request.ts";
-import { RECORD_OUTCOME, RECORD_RELEASE, type StopRequest } from "../peers/calls.ts";
+import { RECORD_OUTCOME, RECORD_RELEASE, RECORD_RESULT, type StopRequest } from "../peers/calls.ts";
 
 /** What a command tells its agent first. */
 export interface Announcement extends Pick<CommonRequest, "name" | "filterNodes" | "filterTags" | "user"> {
@@ -33,6 +33,11 @@ export interface StopOrder extends Pick<StopRequest, "name" | "targets" | "rollb
   readonly why: string;
   /** A command that was requested later continues. */
   readonly beforeMs: number;
+}
+
+/** @param why see {@linkcode StartingCommand.why}. */
+export function cancelledText(why: string): string {
+  return `${why} before it reached any host`;
 }
 
 export class StartingCommands {
@@ -88,7 +93,7 @@ export class StartingCommands {
    * @param shared some of the selected members, to list if all of them are too many.
    */
   #recordNotBegun(
-    { name, version, user = "", selected }: StartingCommand,
+    { name, version, user = "", selected, why }: StartingCommand,
     shared: readonly string[] | undefined,
     stamp: number | undefined,
   ): void {
@@ -101,6 +106,7 @@ export class StartingCommands {
     const release: Release = {
       revision,
       version,
+      isCancelled: true,
       namedFiles: [],
       keptFrom: "",
       retains: false,
@@ -110,10 +116,13 @@ export class StartingCommands {
       ...targets && { targets },
     };
     const outcome = { kind: "not-begun", mark: markOfRollout({ version, files: "" }, revision) } as const;
+    const end = { summary: "Stopped: 0 ok", fault: cancelledText(why), exitCode: 1 };
+    const rollout = { stamp: revision.stamp, version, by: release.by, from, isCancelled: true, end };
     void calls.askEach([from, ...peersOf(roster)], (member) =>
       Promise.all([
         calls.ask(member, RECORD_RELEASE, { name, release, role: "other" }),
         calls.ask(member, RECORD_OUTCOME, { name, outcome }),
+        calls.ask(member, RECORD_RESULT, { name, rollout }),
       ]));
   }
 }

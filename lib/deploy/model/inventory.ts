@@ -111,6 +111,10 @@ export const DEPLOYED = objectOf({
     ROLLOUT_VIEW,
     "Only for a single name: its last rollout as the hosts recorded it, if its leader no longer reports it.",
   ),
+  starting: described(
+    NAMES,
+    "Only for a single name: the members on which a command is uploading or planning a rollout. Omitted if empty.",
+  ),
   down: described(NAMES, "The failed members."),
   silent: described(NAMES, "The live members that did not answer."),
   older: described(NAMES, "The members that cannot report deployments, such as HashiCorp's agents."),
@@ -118,7 +122,7 @@ export const DEPLOYED = objectOf({
     NAMES,
     "The members with too many event names to fit in one reply. Request a single name instead.",
   ),
-}, ["recordedRollout"]);
+}, ["recordedRollout", "starting"]);
 export type Deployed = Of<typeof DEPLOYED>;
 
 const RUN_OUTPUT_FIELDS = { run: RUN_SUMMARY, output: OUTPUT };

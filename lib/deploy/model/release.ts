@@ -50,6 +50,8 @@ export const RELEASE_FIELDS = {
   isAmended: FLAG,
   /** True if the leader refused to start the release. Rollbacks ignore withdrawn releases. */
   isWithdrawn: FLAG,
+  /** True if its command was cancelled while it was uploading or planning. Its files are then unknown. */
+  isCancelled: FLAG,
   /** The files given with `-file`. Missing for events, and in old records. */
   namedFiles: listOf(TEXT),
   /** True if the rollout used `-retain`. Missing for events, and in old records. */
@@ -72,6 +74,7 @@ export const OPTIONAL_RELEASE_FIELDS = [
   "isSelection",
   "isAmended",
   "isWithdrawn",
+  "isCancelled",
   "namedFiles",
   "retains",
   "away",

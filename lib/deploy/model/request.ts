@@ -82,6 +82,8 @@ export const SETTINGS = objectOf({
   isAutomatic: FLAG,
   /** True if the user gave a nonzero `-observe`, rather than relying on the default. */
   asksToObserve: FLAG,
+  /** True if the user gave `-batch`. */
+  hasBatch: FLAG,
   /** True for a rollout to all hosts without a `-retain` flag. It replaces the retained value, if there is one. */
   retainsByDefault: FLAG,
   /** Why the files keep it from doing so. */
@@ -102,6 +104,7 @@ export const SETTINGS = objectOf({
   "namedSet",
   "isAutomatic",
   "asksToObserve",
+  "hasBatch",
 ]);
 export type Settings = Of<typeof SETTINGS>;
 
@@ -132,6 +135,7 @@ export function settingsOf(request: RolloutRequest): Settings {
     takesBack: [],
     ...options,
     ...request.observe && options.observeMs > 0 && { asksToObserve: true },
+    ...request.batch && { hasBatch: true },
     ...request.retainsByDefault && filterNodes.length + filterTags.size === 0 && { retainsByDefault: true },
   };
 }

@@ -12,7 +12,7 @@ const NAMES_MAX = 256;
 const TEXT_LENGTH_MAX = 1_000;
 
 /** `atMs` is when this host heard of the rollout or, once that is known, of its end. */
-const ENTRY = objectOf({ ...LAST_ROLLOUT_FIELDS, atMs: NUMBER }, ["rollback", "end"]);
+const ENTRY = objectOf({ ...LAST_ROLLOUT_FIELDS, atMs: NUMBER }, ["rollback", "isCancelled", "end"]);
 
 export class LastRollouts {
   readonly #extras: ExtraFile;

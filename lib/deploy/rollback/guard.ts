@@ -164,7 +164,9 @@ function whyNoHostHasIt(history: DeploymentHistory, mark: RollbackMark, routes: 
   }
   const version = quoted(identityOf(last));
   if (releases.every((each) => hasNotBegun(history, each))) {
-    return `No host has started deploying the last release, ${version}`;
+    return last.isCancelled
+      ? `The last rollout, of ${version}, was cancelled before it reached any host`
+      : `No host has started deploying the last release, ${version}`;
   }
   const mayHaveIt = routes.destinations.size + routes.stranded.length + routes.forgotten.length > 0 ||
     routes.value === "taken-back" && !history.hasOtherTargets || history.absent.length > 0;

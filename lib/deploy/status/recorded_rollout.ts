@@ -22,7 +22,8 @@ export function recordedRollout(
   if (last === undefined) return undefined;
   const { version, by, from, rollback, ageMs } = last;
   // A leader that reports any rollout of the event has either not restarted, or has led a later one.
-  const isReported = replies.some(([member, { rollouts }]) => member === from && rollouts.length > 0);
+  const isReported = !last.isCancelled &&
+    replies.some(([member, { rollouts }]) => member === from && rollouts.length > 0);
   if (isReported || views.some((view) => view.end === undefined || view.ageMs < ageMs)) return undefined;
   const results = same.flatMap(({ result }) => result ?? []);
   const failedFirst = results.toSorted((a, b) => Number(a.status === "ok") - Number(b.status === "ok"));

@@ -259,7 +259,6 @@ export class Fleet {
     const defaults = {
       filterNodes: [],
       filterTags: new Map(),
-      batch: "1",
       maxFailures: "0",
       checkTimeout: 10_000,
       retain: false,

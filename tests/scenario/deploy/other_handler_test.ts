@@ -6,7 +6,7 @@ import { HANDLER, startLed } from "./fleet.ts";
 const FAST = { observe: "0s", checkTimeout: 3_000, minHealthy: "0" };
 
 /** v1 is retained. In the rollout of v2, `migrate` fails on h1, which is then down while `next` is retained. */
-async function failAndCatchUp(next: string) {
+async function failAndCatchUp(next: string, beforeReturn = (_host) => {}) {
   let isBroken = false;
   const [fleet, leader, h1] = await startLed(2, (hosts) => {
     for (const host of hosts) {
@@ -20,6 +20,7 @@ async function failAndCatchUp(next: string) {
   isBroken = false;
   await fleet.until(h1.restart("host", 1e9));
   await fleet.rollOut(leader, next, { ...FAST, retain: true });
+  beforeReturn(h1);
   await h1.start(leader);
   await fleet.pass(30_000);
   deepEqual([h1.payloads, h1.isInDns], [["v1", "v2", next], true]);
@@ -54,3 +55,8 @@ for (const [next, good] of [["v2", "v1"], ["v3", "v3"]]) {
     equal(h1.payloads.at(-1), good);
   });
 }
+
+Deno.test("A catch-up does not inherit the failure of a handler that was removed", async () => {
+  const [fleet, leader] = await failAndCatchUp("v3", (host) => host.configure({ eventHandlers: [HANDLER] }));
+  deepEqual(await failuresOf(fleet, leader), []);
+});

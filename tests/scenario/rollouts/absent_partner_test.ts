@@ -55,12 +55,13 @@ releaseScenario(
     await fleet.retain("v1");
     await kill(fleet, w2);
     await fleet.rollOut("v2", "-min-healthy=0");
+    await fleet.rollOut("v3", "-batch=1", "-node=w1");
     await fleet.rollOut("v3", "-batch=100%");
     await fleet.rollBack();
     w1.application.stop();
     await fleet.world.pass(7_000);
     await fleet.rollOut("v4");
-    deepEqual(w1.payloads, ["v1", "v2", "v3", "v2", "v4"]);
+    deepEqual(w1.payloads, ["v1", "v2", "v3", "v3", "v2", "v4"]);
   },
 );
 

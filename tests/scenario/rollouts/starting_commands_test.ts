@@ -28,7 +28,7 @@ releaseScenario(
     const rollback = await fleet.finish(fleet.world.type(w1, "rollback deploy"));
     match(
       rollback.output,
-      /No host has started deploying the last release, v3\. The rollout in progress was stopped/,
+      /The last rollout, of v3, was cancelled before it reached any host\. The rollout in progress was stopped/,
     );
     resume();
     match((await fleet.finish(upload)).output, /It was stopped by ci on w1 before it reached any host$/);
@@ -127,3 +127,59 @@ releaseScenario(
     equal((await world.run(lb, "rollout -stop deploy")).exitCode, 1);
   },
 );
+
+for (
+  const [what, prepare] of [
+    ["a canary that was being promoted", (fleet) => fleet.rollOut("v3", fleet.file("v3"), "-node=w1")],
+    ["a failure that was being retried", (fleet, w1) => fleet.failOn(w1, "v3", fleet.file("v3"))],
+    ["a failure that was being fixed", (fleet, w1) => fleet.failOn(w1, "bad", fleet.file("bad"))],
+  ]
+) {
+  releaseScenario(
+    `A rollback that cancels an upload undoes ${what}`,
+    webHosts(2, WITH_FILES),
+    async (fleet, w1) => {
+      await retainTwo(fleet);
+      await prepare(fleet, w1);
+      const [upload, resume] = await beginUpload(fleet);
+      equal((await fleet.rollBack()).exitCode, 0);
+      resume();
+      equal((await fleet.finish(upload)).exitCode, 1);
+      equal((await fleet.rollBack()).exitCode, 0);
+      await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+    },
+  );
+}
+
+releaseScenario(
+  "A rollback that cancels new files for the running payload keeps that payload",
+  webHosts(2, WITH_FILES),
+  async (fleet) => {
+    await retainTwo(fleet);
+    await fleet.rollOut("v3", fleet.file("first"));
+    const [upload, resume] = await beginUpload(fleet);
+    equal((await fleet.rollBack()).exitCode, 1);
+    resume();
+    await fleet.finish(upload);
+    await fleet.endsOn({ w1: "v3", w2: "v3" }, "v3");
+  },
+);
+
+for (const [how, exitCode] of [["continues", 0], ["is stopped", 1], ["is killed", 1]]) {
+  releaseScenario(
+    `-watch waits for an upload, and exits with ${exitCode} if that ${how}`,
+    webHosts(2, WITH_FILES),
+    async (fleet, w1) => {
+      const { world } = fleet;
+      await retainTwo(fleet);
+      const [upload, resume] = await beginUpload(fleet);
+      const watch = world.type(w1, "rollout -watch deploy");
+      await world.pass(3_000);
+      if (how === "is stopped") await world.run(w1, "rollout -stop deploy");
+      if (how === "is killed") upload.kill();
+      resume();
+      equal((await fleet.finish(watch)).exitCode, exitCode, watch.output);
+      if (how !== "is killed") match((await world.run(w1, "rollout -watch deploy")).output, /'deploy v3'/);
+    },
+  );
+}

@@ -179,6 +179,8 @@ releaseScenario(
       ok((await run(`rollback ${flag} deploy`)).warnings.includes("Files that change: app"));
     }
     equal((await run("rollout -watch deploy")).outcome, "ok");
+    await world.run(lb, "event -retain motd hello");
+    equal((await run("retained -delete=motd")).outcome, "ok");
     for (
       const [line, reason] of [
         ["rollout -node=none deploy v3", /^Error planning the rollout: The cluster has no member 'none'/],
@@ -194,5 +196,20 @@ releaseScenario(
       equal(refused.outcome, "error");
       match(refused.reason, reason);
     }
+  },
+);
+
+releaseScenario(
+  "-watch prefers a host's newer run to an older result, as after a downgrade",
+  webHosts(1),
+  async (fleet, w1) => {
+    const { world, lb } = fleet;
+    await fleet.rollOut("v1");
+    world.late.delayOf = (kind) => /^(?:release-record|rollout-result)$/.test(kind) ? 3_600_000 : 0;
+    await fleet.failOn(w1, "v1", "-retain=false");
+    await restart(fleet, lb);
+    const { exitCode, output } = await world.run(w1, "rollout -watch deploy");
+    equal(exitCode, 1);
+    match(output, /^Unknown: 0 ok, 1 failed$/m);
   },
 );

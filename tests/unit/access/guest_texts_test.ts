@@ -64,7 +64,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     deployments.lastRelease.version deployments.lastRelease.files deployments.lastRelease.by
     deployments.lastRelease.from deployments.lastRelease.label deployments.lastRelease.failedRun.member
     rollouts.label rollouts.autoRollback.version rollouts.autoRollback.end.summary
-    rollouts.autoRollback.end.fault rollouts.sending.lacking.member down silent older cut`,
+    rollouts.autoRollback.end.fault rollouts.sending.lacking.member starting down silent older cut`,
   "retained": `values.name values.payload values.from`,
   "/v1/members": `members.name members.address members.seenFrom members.reason members.tags
     members.copies.service members.copies.value members.version members.accusers.name

@@ -60,6 +60,7 @@ function stepFor(
   const settings = {
     version: "v2",
     batch: `${batch}`,
+    hasBatch: batch > 1,
     minHealthy: "",
     maxFailures: "0",
     skipCurrent: true,

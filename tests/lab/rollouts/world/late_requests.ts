@@ -1,6 +1,5 @@
 /** Delays the requests between members, as a lost SYN does. A late request arrives even if its sender has ended. */
 import { Address } from "../../../../lib/base/address.ts";
-import type { ExchangeSink } from "../../../../lib/base/ports.ts";
 import { Timer } from "../../../../lib/base/timer_heap.ts";
 import type { SimNetwork, SimTransport } from "../../../../lib/sim/sim_network.ts";
 
