@@ -13,9 +13,10 @@ import { RegularNames } from "./regular_names.ts";
 import { ReplyBudget } from "./reply_budget.ts";
 import { RESPONSE_CODES, UNFRAGMENTED_BYTES } from "./reply_writer.ts";
 import { type Reply, Responder, type ZoneOptions } from "./responder.ts";
-import { TcpClients } from "./tcp_clients.ts";
+import { QUERY_BYTES_MAX, TcpClients } from "./tcp_clients.ts";
 import { UnknownNames } from "./unknown_names.ts";
 import { Zone } from "./zone.ts";
+import { ZoneLoader } from "./zone_loader.ts";
 
 /** The maximum UDP reply size for local clients. HAProxy asks for this size, and macOS sends at most 9216 bytes. */
 const LOCAL_DATAGRAM_BYTES = 8_192;
@@ -27,6 +28,8 @@ const CLIENT_PORT_MIN = 1_024;
 /** The maximum burst and rate of log lines that clients can cause. */
 const LINES_BURST = 5;
 const LINES_PER_SECOND = 1 / 30;
+/** The maximum number of queries that wait for the zone. Further datagrams are dropped, and their clients retry. */
+const WAITING_MAX = 1_024;
 
 export interface DnsOptions extends ZoneOptions {
   /** Valid networks, such as `10.0.0.0/8`. An empty list allows all. */
@@ -64,6 +67,7 @@ export class DnsServer {
   readonly #sockets: ServiceSockets;
   readonly #options: () => DnsOptions;
   readonly #zone: Zone;
+  readonly #loader: ZoneLoader;
   readonly #responder: Responder;
   readonly #budget: ReplyBudget;
   readonly #clients: TcpClients;
@@ -71,6 +75,7 @@ export class DnsServer {
   readonly #queries: Metric;
   /** The allowed networks, and the texts from which they were parsed. */
   #allowed: { texts?: readonly string[]; networks: readonly IpNetwork[] } = { networks: [] };
+  #isClosed = false;
 
   /** Starts to answer. @param sockets are closed by {@linkcode close}. */
   constructor(sockets: ServiceSockets, parts: DnsParts) {
@@ -81,12 +86,15 @@ export class DnsServer {
     this.#sockets = sockets;
     this.#options = parts.options;
     this.#zone = new Zone(parts.serf, parts.random);
+    this.#loader = new ZoneLoader(this.#zone, clock);
     this.#responder = new Responder(this.#zone, () => this.#zone.isAlone && clock.nowMs() < joinEndMs);
     this.#budget = new ReplyBudget(clock);
     this.#lines = new LogLimiter(clock, parts.logger, LINES_BURST, LINES_PER_SECOND);
     this.#queries = parts.metrics.named("counter", "agent.dns.query");
     this.#clients = new TcpClients(sockets, clock, parts.socketsMax, {
       admits: (from) => this.#admits(from),
+      loading: () =>
+        this.#loader.tryLoad() ? undefined : new Promise((resolve) => this.#loader.wait(resolve)),
       answer: (request) => this.#count(this.#answer(request))?.bytes,
       onOverLimit: () => this.counters.dropped.over_limit++,
       onFault: (error) => this.#lines.log(LogLevel.error, `agent.dns: internal error: ${faultText(error)}`),
@@ -102,13 +110,16 @@ export class DnsServer {
 
   /** Idempotent. */
   close(): void {
+    this.#isClosed = true;
     this.#sockets.datagrams.close();
     this.#clients.close();
+    this.#loader.close();
   }
 
   #onDatagram(from: Address, request: Uint8Array): void {
     const isLocal = this.#isLocal(from);
-    if (!isLocal && !this.#admits(from)) return;
+    if (this.#isClosed || !isLocal && !this.#admits(from)) return;
+    if (!this.#loader.tryLoad()) return this.#holdBack(from, request);
     // Once over budget, a reply may not be longer than its query. Truncation makes a real client retry over TCP.
     const isLimited = !isLocal && !this.#budget.has(from.ip);
     const otherBytes = isLimited ? Math.min(request.length, UNFRAGMENTED_BYTES) : UNFRAGMENTED_BYTES;
@@ -123,6 +134,15 @@ export class DnsServer {
     this.#warn(
       `Replies to ${from.host} over UDP exceed the rate limit. Truncating them to make the client retry over TCP`,
     );
+  }
+
+  #holdBack(from: Address, request: Uint8Array): void {
+    if (this.#loader.waitingCount >= WAITING_MAX || request.length > QUERY_BYTES_MAX) {
+      this.counters.dropped.over_limit++;
+      return;
+    }
+    const copy = Uint8Array.from(request);
+    this.#loader.wait(() => this.#onDatagram(from, copy));
   }
 
   /** @returns undefined if `request` is not a query. */

@@ -10,11 +10,13 @@ import type { ServiceSockets, StreamConnection } from "../platform/platform.ts";
 /** The time in which a client must read a reply and send the whole next query. */
 const IDLE_MS = 10_000;
 /** A longer query ends its connection. Real ones have less than 512 bytes. */
-const QUERY_BYTES_MAX = 4_096;
+export const QUERY_BYTES_MAX = 4_096;
 
 export interface TcpService {
   /** False if the host is not allowed to send queries. */
   admits(from: Address): boolean;
+  /** @returns undefined if a query can be answered now, or else a promise for the time to ask again. */
+  loading(): Promise<void> | undefined;
   /** @returns the reply, which is valid until the next call; undefined to close the connection. */
   answer(request: Uint8Array): Uint8Array | undefined;
   /** A connection was closed because of a limit. */
@@ -56,6 +58,10 @@ export class TcpClients {
     for (const connection of this.#connections) connection.close();
   }
 
+  #delay(connection: StreamConnection): Promise<void> | undefined {
+    return connection.isClosed ? undefined : this.#sockets.overdueYield() ?? this.#service.loading();
+  }
+
   async #serve(connection: StreamConnection): Promise<void> {
     const from = Address.fromHost(splitHostPort(connection.remote).host, 0);
     if (!this.#service.admits(from)) return connection.close();
@@ -70,12 +76,11 @@ export class TcpClients {
     try {
       this.#clock.arm(idle, IDLE_MS);
       for await (const request of requestsOf(connection, onEvicted)) {
-        for (let yielded = this.#sockets.overdueYield(); yielded; yielded = this.#sockets.overdueYield()) {
-          await yielded;
-        }
+        for (let delay = this.#delay(connection); delay; delay = this.#delay(connection)) await delay;
+        if (connection.isClosed) break;
         // A reload may have changed the allowed networks.
         const reply = this.#service.admits(from) ? this.#service.answer(request) : undefined;
-        if (reply === undefined || connection.isClosed) break;
+        if (reply === undefined) break;
         this.#clock.arm(idle, IDLE_MS);
         this.#quota.touch(user);
         connection.write(Uint8Array.of(reply.length >> 8, reply.length));

@@ -45,21 +45,28 @@ export class Zone {
     this.#entriesMax = entriesMax;
   }
 
-  /** Applies the changes of the member list since the last call. */
-  refresh(): void {
+  /**
+   * Applies the changes of the member list since the last call.
+   * @param recordsMax stops once this many records have been added or removed.
+   * @returns false if changes remain. The zone must not be read in that state.
+   */
+  refresh(recordsMax = Infinity): boolean {
     const serf = this.#serf;
-    if (this.#revision === serf.membersRevision) return;
-    this.#revision = serf.membersRevision;
+    if (this.#revision === serf.membersRevision) return true;
+    let budget = recordsMax;
     const outdated: ReturnType<typeof recordsOf>[] = [];
     for (const [name, { revision, live, failing }] of this.#members) {
+      if (budget <= 0) break;
       if (serf.member(name)?.revision === revision) continue;
       this.#members.delete(name);
       outdated.push({ live, failing });
+      budget -= live.length + failing.length;
     }
     this.#live.remove(outdated.flatMap(({ live }) => live));
     this.#failing.remove(outdated.flatMap(({ failing }) => failing));
     this.leftOut = 0;
     for (const member of serf.members()) {
+      if (budget <= 0) return false;
       if (member.status !== MemberStatus.alive || this.#members.has(member.name)) continue;
       if (BRANCHES.size + this.#live.size + this.#failing.size >= this.#entriesMax) {
         this.leftOut++;
@@ -69,7 +76,10 @@ export class Zone {
       this.#members.set(member.name, { revision: member.revision, ...records });
       for (const record of records.live) this.#live.add(record);
       for (const record of records.failing) this.#failing.add(record);
+      budget -= records.live.length + records.failing.length;
     }
+    this.#revision = serf.membersRevision;
+    return true;
   }
 
   /** True if the agent knows no live member but itself. */

@@ -70,6 +70,7 @@ class World {
   readonly clock = new SimClock();
   readonly logger = new RecordingLogger();
   readonly server: DnsServer;
+  readonly sent: Uint8Array[] = [];
   options: DnsOptions;
   turn: Promise<void> | undefined;
   readonly #accepted = new Queue<StreamConnection | null>();
@@ -87,7 +88,7 @@ class World {
       listener: { port: 53, accept: () => this.#accepted.take(), close: () => this.#accepted.put(null) },
       datagrams: {
         start: (sink) => this.#sink = sink,
-        send: (_, bytes) => this.#reply = bytes.slice(),
+        send: (_, bytes) => this.sent.push(this.#reply = bytes.slice()),
         close() {},
       },
     }, {
@@ -276,4 +277,36 @@ Deno.test("dns: queries over TCP wait while the agent's other work is overdue", 
   turn.resolve();
   await settle();
   deepEqual(connection.replies, [1]);
+});
+
+Deno.test("queries wait while a large cluster is indexed in steps, and see the changes made meanwhile", async () => {
+  const members = new FakeMembers().addService(4_000);
+  const world = new World(members);
+  const ask = (name: string) => encodeQuery(`${name}.node.serf`, "A");
+  const buffer = ask("web3999");
+  equal(world.send("127.0.0.1", buffer), undefined);
+  buffer.fill(0);
+  for (let i = 0; i < 99; i++) world.send("127.0.0.1", ask("web0"));
+  const query = ask("web3998");
+  const connection = await world.connect("127.0.0.1", Uint8Array.of(0, query.length), query);
+  members.set("web0", "127.1.0.0", {}, "failed");
+  deepEqual([world.sent, connection.replies], [[], []]);
+
+  await world.pass(100);
+  deepEqual(world.sent.map((bytes) => decodeReply(bytes).answers.length), [1, ...Array(99).fill(0)]);
+  deepEqual(connection.replies, [1]);
+
+  for (let i = 1; i < 4_000; i++) members.erase(`web${i}`);
+  equal(world.send("127.0.0.1", ask("web3999")), undefined);
+  await world.pass(100);
+  equal(decodeReply(world.sent[100]!).answers.length, 0);
+});
+
+Deno.test("a limited number of queries waits for the index, and none is answered after closing", async () => {
+  const world = new World(new FakeMembers().addService(4_000));
+  for (let i = 0; i < 1_030; i++) world.send("127.0.0.1");
+  equal(world.server.counters.dropped.over_limit, 6);
+  world.server.close();
+  await world.pass(100);
+  deepEqual(world.sent, []);
 });
