@@ -45,11 +45,22 @@ const PROTECTING_KEYS = PROTECTING.flatMap(([, { key }]) => key ?? []);
  */
 const COMMENT = /^[ \t}\],]*(?:(?:#|\/\/).*|\/\*[^]*?\*\/)/gm;
 
+/** The most errors or warnings to report for one file or list. A stray data file could otherwise flood the log. */
+export const FINDINGS_MAX = 50;
+
 /**
- * Returns the parts of a config file that have no effect.
+ * Returns the first parts of a config file that have no effect. No number of warnings hides a fault.
  * @param json must start with a valid JSON value.
  */
 export function findDroppedText(json: string, lines: KeyLines = new KeyLines(json)): DroppedText[] {
+  const all = findAll(json, lines);
+  if (all.length <= FINDINGS_MAX) return all;
+  const shown = all.toSorted((a, b) => Number(b.isFault) - Number(a.isFault));
+  const text = `${all.length} parts of this file have no effect, of which ${FINDINGS_MAX} are shown`;
+  return [...shown.slice(0, FINDINGS_MAX), { line: shown[FINDINGS_MAX]!.line, text, isFault: false }];
+}
+
+function findAll(json: string, lines: KeyLines): DroppedText[] {
   const dropped = lines.repeated.map(({ key, line, laterLine, isSame }): DroppedText => ({
     line,
     key,

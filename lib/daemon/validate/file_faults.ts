@@ -7,11 +7,8 @@ import { adviceOnType } from "./advice.ts";
 import { type OptionField, WITHOUT_EFFECT } from "../../agent/config/agent_options.ts";
 import { findConfigFaults } from "../../agent/config/config_decoder.ts";
 import { type ConfigValue, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
-import { findDroppedText } from "../../agent/config/dropped_text.ts";
+import { findDroppedText, FINDINGS_MAX } from "../../agent/config/dropped_text.ts";
 import { KeyLines } from "../../agent/config/key_lines.ts";
-
-/** The most errors to report for one file or list. A stray data file can have thousands, which would flood the log. */
-export const FINDINGS_MAX = 50;
 
 /** An error or a warning about a configuration file. */
 export interface FileFinding {

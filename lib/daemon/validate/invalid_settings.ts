@@ -16,7 +16,8 @@ import type { Platform } from "../../platform/platform.ts";
 import { ConfigError, DEPRECATION_PREFIX, WARNING_PREFIX } from "../../support/config_error.ts";
 import { adviceOn } from "./advice.ts";
 import { findCheckWarnings } from "./check_warnings.ts";
-import { type FileFinding, FINDINGS_MAX, type Setting } from "./file_faults.ts";
+import { FINDINGS_MAX } from "../../agent/config/dropped_text.ts";
+import type { FileFinding, Setting } from "./file_faults.ts";
 import { checkStart } from "./start_check.ts";
 
 const NOTICE_PREFIX = new RegExp(`^(?:${DEPRECATION_PREFIX}|${WARNING_PREFIX})`);

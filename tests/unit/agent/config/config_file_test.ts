@@ -284,6 +284,17 @@ Deno.test("readConfigPaths() rejects a file in which a key or token setting woul
   }
 });
 
+Deno.test("readConfigPaths() stops after 50 warnings, and still refuses a secret that is lost after them", () => {
+  const repeated = '"log_level":"info",\n'.repeat(1_001);
+  const notices: string[] = [];
+  const read = (rest: string) =>
+    readConfigPaths(["/c"], new FakeFiles({ "/c": `{${repeated}${rest}}` }), (text) => notices.push(text));
+  read('"node_name":"a"');
+  equal(notices.length, 51);
+  equal(notices[50], "Warning: /c:51: 1000 parts of this file have no effect, of which 50 are shown");
+  throws(() => read('"rpc_auth":"SECRET",\n"rpc_auth":""'), { message: /1002: rpc_auth: has no effect/ });
+});
+
 Deno.test("readConfigPaths() only warns about ignored text if no key or token is lost", () => {
   const cases: readonly (readonly [json: string, warning: string])[] = [
     [
