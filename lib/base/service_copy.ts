@@ -36,7 +36,8 @@ const PORT_SEPARATOR = ";";
 /** The ports in the value of a tag, such as `8080` or `5001;5002`. None for any other value. */
 export function portsOf(value: string): number[] {
   const ports = value.split(PORT_SEPARATOR).map((text) => /^[1-9]\d*$/.test(text) ? Number(text) : Infinity);
-  return ports.every((port) => port <= 65_535) ? [...new Set(ports)] : [];
+  if (ports.some((port) => port > 65_535)) return [];
+  return ports.length === 1 ? ports : [...new Set(ports)];
 }
 
 /** The member tags that the passing copies publish. */

@@ -11,7 +11,7 @@ import { keyUse } from "./key_use.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
-import type { AgentReport } from "../report/report.ts";
+import type { AgentReport, ReportScope } from "../report/report.ts";
 import type { Services } from "../report/services.ts";
 import type { RpcBackend } from "../rpc/rpc_backend.ts";
 import type { SerfEvent } from "../serf/events.ts";
@@ -82,8 +82,8 @@ export class AgentSource implements ClusterSource {
     return this.#agent.deployments.retained;
   }
 
-  report(): Promise<AgentReport> {
-    return this.#agent.report();
+  report(scope?: ReportScope): Promise<AgentReport> {
+    return this.#agent.report(scope);
   }
 
   services(name: string): Promise<Services> {

@@ -95,7 +95,8 @@ export const ROUTES: readonly Route[] = [
     statuses: { 404: "There is no such member." },
     schema: MEMBER,
     async answer({ context, path }) {
-      const member = (await context.source.report()).members.find(({ name }) => name === path["name"]);
+      const { members } = await context.source.report({ member: path["name"]! });
+      const member = members.find(({ name }) => name === path["name"]);
       if (member === undefined) throw new HttpError(404, "There is no member with this name.");
       return jsonResponse(member);
     },

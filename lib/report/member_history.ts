@@ -11,6 +11,8 @@ import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
 import { median } from "../base/median.ts";
+import type { Writable } from "../base/writable.ts";
+import { Leavers } from "./leavers.ts";
 import { PingLog } from "./ping_log.ts";
 import type {
   Accuser,
@@ -60,7 +62,6 @@ class Problems {
   udpFailedMs = NEVER;
   tcpFailedMs = NEVER;
   tcpError = "";
-  copiesAtLeave: MemberReport["copiesAtLeave"] = undefined;
   /**
    * The members that suspected this member, newest first. Here, `atMs` is monotonic time. At most ACCUSERS_MAX entries.
    */
@@ -88,6 +89,9 @@ export class MemberHistory implements MemberObserver {
   readonly #conflicts = new Map<string, NameConflict>();
   /** Newest last, at most SENDERS_MAX entries. `atMs` is monotonic time. */
   readonly #refusals = new Map<string, Refusal>();
+  /** The first TYPICAL_MEMBERS_MAX members with a round-trip time. A member that is gone makes room for another. */
+  readonly #measured = new Set<MemberRecord>();
+  readonly #leavers = new Leavers();
   readonly #pings = new PingLog();
   readonly #onConflict: (conflict: NameConflict) => void;
 
@@ -103,38 +107,26 @@ export class MemberHistory implements MemberObserver {
     const record = this.#records.get(member) ?? new MemberRecord();
     this.#records.set(member, record);
     if (status === "alive") record.version = undefined;
-    if (status === "failed" || status === "left") this.#pings.forget(member);
+    if (status === "failed" || status === "left") {
+      this.#pings.forget(member);
+      this.#measured.delete(record);
+    }
     if (status === "failed") problemsOf(record).failures++;
     else if (status === "alive" && record.status === "failed") {
       const problems = problemsOf(record);
       problems.returns++;
       problems.returnsMs = [this.#nowMs(), ...problems.returnsMs].slice(0, RETURNS_MAX);
     }
-    if (record.status === "left") this.#passOnCopyCounts(record);
-    const copies = status === "left" ? this.countCopies(member) : undefined;
-    if (copies !== record.problems?.copiesAtLeave) problemsOf(record).copiesAtLeave = copies;
+    this.#leavers.onReturn(member);
+    if (status === "left") this.#leavers.onLeave(member, this.countCopies(member));
     record.status = status;
     record.statusMs = this.#nowMs();
   }
 
-  /**
-   * Passes a returning member's copy counts on to the members that left while it was away. Their own counts omit its
-   * copies, so it would otherwise be mistaken for their replacement.
-   */
-  #passOnCopyCounts(returning: MemberRecord): void {
-    const counts = new Map(Object.entries(returning.problems?.copiesAtLeave ?? {}));
-    if (counts.size === 0) return;
-    for (const { problems, statusMs } of this.#records.values()) {
-      if (problems?.copiesAtLeave === undefined || statusMs < returning.statusMs) continue;
-      problems.copiesAtLeave = Object.fromEntries(
-        Object.entries(problems.copiesAtLeave)
-          .map(([service, own]) => [service, Math.max(own, counts.get(service) ?? 0)]),
-      );
-    }
-  }
-
   onErased(member: string): void {
+    this.#measured.delete(this.#records.get(member) ?? NO_RECORD);
     this.#records.delete(member);
+    this.#leavers.forget(member);
   }
 
   onPing(member: string, from: Address, isAdvertised: boolean): void {
@@ -158,6 +150,7 @@ export class MemberHistory implements MemberObserver {
     const record = this.#records.get(member);
     if (record === undefined) return;
     this.#pings.add({ to: member, atMs: this.#nowMs(), isLost: false });
+    if (this.#measured.size < TYPICAL_MEMBERS_MAX) this.#measured.add(record);
     record.roundTripUs = Math.round(roundTripMs * 1_000);
     record.roundTripMaxUs = Math.max(record.roundTripMaxUs, record.roundTripUs);
   }
@@ -222,7 +215,7 @@ export class MemberHistory implements MemberObserver {
   }
 
   /** The alive members that were not yet asked for the version of their agent. */
-  *unasked(): Iterable<string> {
+  *unasked(): Generator<string> {
     for (const [name, { status, version }] of this.#records) {
       if (status === "alive" && version === undefined) yield name;
     }
@@ -252,37 +245,36 @@ export class MemberHistory implements MemberObserver {
   /** Returns the history of a member; default values for an unknown member. */
   of(member: string): MemberPast {
     const record = this.#records.get(member) ?? NO_RECORD;
-    const { seenFrom, failures, returns, returnsMs, refutations, accusers, tcpError, ...problems } =
-      record.problems ?? NO_PROBLEMS;
-    return {
+    const problems = record.problems ?? NO_PROBLEMS;
+    const { seenFrom, failures, returns, returnsMs, refutations, accusers, tcpError } = problems;
+    const copiesAtLeave = this.#leavers.countsOf(member);
+    // Spreading the optional fields would be much slower, and this runs for every member of a report.
+    const past: Writable<MemberPast> = {
       seenFrom,
       statusAtMs: this.#wallMsAt(record.statusMs),
       version: record.version ?? "",
       failures,
       returns,
-      ...(returnsMs.length > 0 && { returnedAtMs: returnsMs.map((atMs) => this.#wallMsAt(atMs)) }),
       refutations,
       accusers: accusers.map(({ name, atMs }) => ({ name, atMs: this.#wallMsAt(atMs) })),
-      ...(record.roundTripUs !== NEVER && {
-        roundTripMs: record.roundTripUs / 1_000,
-        roundTripMaxMs: record.roundTripMaxUs / 1_000,
-      }),
       heardAtMs: this.#wallMsAt(record.heardMs),
       udpFailedAtMs: this.#wallMsAt(problems.udpFailedMs),
       tcpFailedAtMs: this.#wallMsAt(problems.tcpFailedMs),
       tcpError,
-      ...(problems.copiesAtLeave !== undefined && { copiesAtLeave: problems.copiesAtLeave }),
     };
+    if (returnsMs.length > 0) past.returnedAtMs = returnsMs.map((atMs) => this.#wallMsAt(atMs));
+    if (record.roundTripUs !== NEVER) {
+      past.roundTripMs = record.roundTripUs / 1_000;
+      past.roundTripMaxMs = record.roundTripMaxUs / 1_000;
+    }
+    if (copiesAtLeave !== undefined) past.copiesAtLeave = copiesAtLeave;
+    return past;
   }
 
   /** The median of the last round-trip times to some alive members, in milliseconds; 0 if none is known. */
   get typicalRoundTripMs(): number {
-    const knownUs: number[] = [];
-    for (const { status, roundTripUs } of this.#records.values()) {
-      if (status === "alive" && roundTripUs !== NEVER) knownUs.push(roundTripUs);
-      if (knownUs.length === TYPICAL_MEMBERS_MAX) break;
-    }
-    return median(knownUs) / 1_000;
+    const alive = [...this.#measured].filter(({ status }) => status === "alive");
+    return median(alive.map(({ roundTripUs }) => roundTripUs)) / 1_000;
   }
 
   /** The senders of undecryptable packets, newest first. */

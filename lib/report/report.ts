@@ -363,3 +363,11 @@ export type HandlerReport = Of<typeof HANDLER>;
 export type Join = Of<typeof JOIN>;
 export type JoinFault = Of<typeof JOIN_FAULT>;
 export type RejoinFault = Of<typeof REJOIN_FAULT>;
+
+/** The part of the member list that a caller needs. A report can have more than that. */
+export interface ReportScope {
+  /** Only the member with this name. */
+  readonly member?: string;
+  /** Only the tag of this service, or "" for the tags of all services that have a health check. */
+  readonly service?: string;
+}

@@ -77,10 +77,10 @@ export function clusterServices(gossip: Gossip, only = ""): Services {
 export function servicesOf(all: readonly ServiceMember[], only = ""): Services {
   const members = all.filter(isCounted)
     .sort((a, b) => compareBytewise(a.name, b.name));
-  const names = only === "" ? members.flatMap(checkedOn) : [only];
-  const byName = new Map(names.sort(compareBytewise).map((name) => [name, [] as ListedCopy[]]));
+  const names = only === "" ? checkedServices(members) : new Set([only]);
+  const byName = new Map([...names].sort(compareBytewise).map((name) => [name, [] as ListedCopy[]]));
   for (const member of members) {
-    for (const copy of copiesOn(member)) byName.get(copy.service)?.push(listed(member, copy));
+    for (const copy of copiesOn(member, names)) byName.get(copy.service)!.push(listed(member, copy));
   }
   const services = Array.from(byName, ([name, copies]) => {
     return {
@@ -104,11 +104,9 @@ function absentMembers({ members, writtenAtMs, restarting = [] }: Gossip, only: 
     return hasLeft || status !== "alive" && expected.has(name);
   });
   if (gone.length === 0) return [];
-  const names = new Set(only === "" ? [...members.filter(isCounted), ...gone].flatMap(checkedOn) : [only]);
+  const names = only === "" ? checkedServices([...members.filter(isCounted), ...gone]) : new Set([only]);
   return gone.sort((a, b) => compareBytewise(a.name, b.name)).flatMap((member) => {
-    const services = [...new Set(copiesOn(member).map(({ service }) => service))].filter((name) =>
-      names.has(name)
-    );
+    const services = [...new Set(copiesOn(member, names).map(({ service }) => service))];
     return services.length === 0
       ? []
       : { member: member.name, services, isRestarting: expected.has(member.name) };
@@ -127,18 +125,25 @@ function isCounted({ status }: ServiceMember): boolean {
   return status === "alive" || status === "failed";
 }
 
-function checkedOn({ copies = [] }: ServiceMember): string[] {
-  return copies.map(({ service }) => service);
+/** The names of the services that have a health check on any of these members. */
+export function checkedServices(
+  members: readonly (Pick<ServiceMember, "copies"> | undefined)[],
+): Set<string> {
+  const names = new Set<string>();
+  for (const member of members) for (const { service } of member?.copies ?? []) names.add(service);
+  return names;
 }
 
-function copiesOn({ tags, copies = [] }: ServiceMember): ServiceCopy[] {
-  const checked = new Set(copies.map(({ service }) => service));
-  const plain = Object.entries(tags).filter(([key]) => !checked.has(key)).flatMap(([service, text]) => {
-    const ports = portsOf(text);
-    const values = ports.length > 1 ? ports.map(String) : [text];
-    return values.map((value) => ({ service, value, state: "passing", weight: DEFAULT_WEIGHT } as const));
-  });
-  return [...copies, ...plain];
+function copiesOn({ tags, copies = [] }: ServiceMember, services: ReadonlySet<string>): ServiceCopy[] {
+  const found = copies.filter(({ service }) => services.has(service));
+  for (const service of Object.keys(tags)) {
+    if (!services.has(service) || copies.some((copy) => copy.service === service)) continue;
+    const ports = portsOf(tags[service]!);
+    for (const value of ports.length > 1 ? ports.map(String) : [tags[service]!]) {
+      found.push({ service, value, state: "passing", weight: DEFAULT_WEIGHT });
+    }
+  }
+  return found;
 }
 
 function listed({ name, address, status }: ServiceMember, copy: ServiceCopy): ListedCopy {

@@ -109,7 +109,7 @@ export class Peers {
 
   /** Requests the software version from members that have not been asked yet. */
   async learnVersions(): Promise<void> {
-    const names = [...this.#history.unasked()].slice(0, VERSIONS_MAX);
+    const names = [...this.#history.unasked().take(VERSIONS_MAX)];
     // Mark the members as asked, so that a concurrent call does not ask them again.
     for (const name of names) this.#history.setVersion(name, "");
     await Promise.all(names.map((name) => this.askFor(name, [])));

@@ -4,6 +4,7 @@ import { JoinError, type JoinFailure } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
+import type { Writable } from "../../base/writable.ts";
 import type { DeploymentReport } from "../../report/deployments.ts";
 import type { LossReport } from "../../report/loss_report.ts";
 import type { MemberHistory } from "../../report/member_history.ts";
@@ -16,15 +17,18 @@ import {
   type MemberReport,
   type Refusal,
   type RejoinFault,
+  type ReportScope,
   type Standstill,
   STANDSTILL_MEMORY_MS,
   STANDSTILLS_MAX,
 } from "../../report/report.ts";
+import { checkedServices } from "../../report/services.ts";
 import type { SETUP_FIELDS } from "../../report/setup_report.ts";
 import type { SlowWrite } from "../../report/slow_write.ts";
 import type { Timings } from "../../memberlist/options.ts";
 import { MEMBER_STATUS_NAMES, MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
+import { decodeTags } from "../../serf/members/tags.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { RELEASE } from "../../version.ts";
@@ -209,7 +213,7 @@ export class Reporter {
     const tested = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
     const failedMembers = this.#failedMembers();
     return encodeReport({
-      ...this.#reportAbout(tested),
+      ...this.#reportAbout(tested.map((member) => this.#memberReport(member))),
       ...failedMembers.length > 0 && { failedMembers },
       ...pendingMs !== undefined && { pendingMs },
     });
@@ -224,16 +228,24 @@ export class Reporter {
       });
   }
 
-  /** Creates a report about all members. */
-  report(): AgentReport {
+  /** Creates a report about the members in `scope`. */
+  report({ member, service }: ReportScope = {}): AgentReport {
+    const { serf } = this.#sources;
     const failedElsewhere = this.peers.failures.members;
+    const members = member === undefined ? serf.members() : [serf.member(member) ?? []].flat();
+    const news = members.map(({ news }) => news);
+    const tags = service === undefined
+      ? undefined
+      : service === ""
+      ? checkedServices([...news, ...failedElsewhere])
+      : new Set([service]);
     return {
-      ...this.#reportAbout(this.#sources.serf.members()),
+      ...this.#reportAbout(members.map((member, i) => this.#memberReport(member, news[i], tags))),
       ...failedElsewhere.length > 0 && { failedElsewhere },
     };
   }
 
-  #reportAbout(members: readonly MemberRecord[]): AgentReport {
+  #reportAbout(members: MemberReport[]): AgentReport {
     const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
     const { memberlist, snapshotFault } = serf;
     const { keyring } = memberlist;
@@ -288,7 +300,7 @@ export class Reporter {
       ...(this.#joinFault !== undefined && { joinFault: dated(this.#joinFault) }),
       ...(rejoinFault !== undefined && { rejoinFault }),
       ...(this.#joined !== undefined && { joined: dated(this.#joined) }),
-      members: members.map((member) => this.#memberReport(member)),
+      members,
       checks: this.peers.results(),
       pings: history.pings,
     };
@@ -300,21 +312,21 @@ export class Reporter {
     return { members: broadcasts, intents: intentQueue, events: eventQueue, queries: queryQueue };
   }
 
-  #memberReport(member: MemberRecord): MemberReport {
+  #memberReport(member: MemberRecord, news = member.news, neededTags?: ReadonlySet<string>): MemberReport {
     const status = MEMBER_STATUS_NAMES[member.status];
     const reason = reasonText(status, member.reason);
-    const { copies, failedRuns = [] } = member.news ?? {};
-    return {
+    const { copies, failedRuns = [] } = news ?? {};
+    const report: Writable<MemberReport> = Object.assign({
       name: member.name,
       address: joinHostPort(member.ip.length === 0 ? "" : ipText(member.ip), member.port),
       status,
-      ...(reason !== "" && { reason }),
-      tags: Object.fromEntries(member.tags),
-      ...(copies !== undefined && { copies }),
-      ...(failedRuns.length > 0 && { failedRuns }),
+      tags: Object.fromEntries(decodeTags(member.meta, neededTags)),
       protocol: member.versions.dCur,
-      ...this.#sources.history.of(member.name),
-    };
+    }, this.#sources.history.of(member.name));
+    if (reason !== "") report.reason = reason;
+    if (copies !== undefined) report.copies = copies;
+    if (failedRuns.length > 0) report.failedRuns = failedRuns;
+    return report;
   }
 }
 

@@ -26,7 +26,9 @@ import {
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 
-type TagList = readonly (readonly [key: string, value: string])[];
+type Tag = readonly [key: string, value: string];
+type TagList = readonly Tag[];
+type TagLookup = (index: number) => Tag | undefined;
 
 const STATES_MAX = 8;
 /** MessagePack encodes integers below this limit in a single byte. */
@@ -53,9 +55,9 @@ export function encodeNews({ copies, failedRuns }: ServiceNews, tags: TagList, b
 }
 
 /** @returns undefined if the encoded service instances are missing or malformed. Never throws. */
-export function decodeNews(bytes: Uint8Array, tags: TagList): ServiceNews | undefined {
+export function decodeNews(bytes: Uint8Array, tagAt: TagLookup): ServiceNews | undefined {
   reader.reset(bytes, 0);
-  const all = bytes.length === 0 ? undefined : unlessMalformed(() => readCopies(bytes, tags));
+  const all = bytes.length === 0 ? undefined : unlessMalformed(() => readCopies(bytes, tagAt));
   if (all === undefined) return undefined;
   const runs = reader.position < bytes.length ? unlessMalformed(() => readRuns(bytes)) ?? [] : [];
   // Remove duplicate instances. A three-byte entry can refer to a long tag value, so duplicates could turn a small
@@ -64,7 +66,10 @@ export function decodeNews(bytes: Uint8Array, tags: TagList): ServiceNews | unde
     copy,
     i,
   ) => all.findIndex(({ service, value }) => service === copy.service && value === copy.value) === i);
-  return { copies, failedRuns: [...new Set(runs.filter((entry) => typeof entry === "string"))] };
+  const failedRuns = runs.filter((entry, i): entry is string =>
+    typeof entry === "string" && runs.indexOf(entry) === i
+  );
+  return { copies, failedRuns };
 }
 
 function encodeCopies(copies: readonly ServiceCopy[], tags: TagList): Uint8Array {
@@ -90,15 +95,17 @@ function encodeRuns(copies: readonly ServiceCopy[], failedRuns: readonly string[
   return writer.copy();
 }
 
-function readCopies(bytes: Uint8Array, tags: TagList): ServiceCopy[] {
-  return Array.from({ length: Math.floor(reader.arrayHeader() / 3) }, () => {
-    const tag = bytes[reader.position]! < INDEX_LIMIT ? tags[reader.uint(INDEX_LIMIT)] : undefined;
+function readCopies(bytes: Uint8Array, tagAt: TagLookup): ServiceCopy[] {
+  const copies: ServiceCopy[] = [];
+  for (let count = Math.floor(reader.arrayHeader() / 3); count > 0; count--) {
+    const tag = bytes[reader.position]! < INDEX_LIMIT ? tagAt(reader.uint(INDEX_LIMIT)) : undefined;
     const service = tag?.[0] ?? reader.string();
     const value = tag !== undefined && reader.takeNil() ? tag[1] : reader.string();
     const number = reader.uint(STATES_MAX * (WEIGHT_MAX + 1) - 1);
     const state = COPY_STATES[number % STATES_MAX] ?? "unknown";
-    return { service, value, state, weight: Math.floor(number / STATES_MAX) || DEFAULT_WEIGHT };
-  });
+    copies.push({ service, value, state, weight: Math.floor(number / STATES_MAX) || DEFAULT_WEIGHT });
+  }
+  return copies;
 }
 
 function readRuns(bytes: Uint8Array): (number | string)[] {

@@ -75,7 +75,15 @@ export function readNews(meta: Uint8Array): ServiceNews | undefined {
   const end = tagsEnd(meta);
   return (meta[end] ?? 0) < ExtensionLevel.services
     ? undefined
-    : decodeNews(meta.subarray(end + 1), [...decodeTags(meta)]);
+    : decodeNews(meta.subarray(end + 1), (index) => tagAt(meta, index));
+}
+
+/** @param meta must have a valid tag map. */
+function tagAt(meta: Uint8Array, index: number): [key: string, value: string] | undefined {
+  reader.reset(meta, 1);
+  if (index >= reader.mapCount()) return undefined;
+  for (let strings = 2 * index; strings > 0; strings--) reader.skipString();
+  return [reader.string(), reader.string()];
 }
 
 /**
@@ -110,13 +118,20 @@ function tagsEnd(meta: Uint8Array): number {
   }
 }
 
-/** Decodes the tags, preserving their order. Never throws: if `meta` is malformed, returns the tags read so far. */
-export function decodeTags(meta: Uint8Array): Map<string, string> {
+/**
+ * Decodes the tags, preserving their order. Never throws: if `meta` is malformed, returns the tags read so far.
+ * @param needed if given, other tags may be left out. Their values take most of the time to decode.
+ */
+export function decodeTags(meta: Uint8Array, needed?: ReadonlySet<string>): Map<string, string> {
   const tags = new Map<string, string>();
   if (meta[0] !== TAGS_MAGIC) return tags.set("role", decodeText(meta, 0, meta.length));
   try {
     reader.reset(meta, 1);
-    for (let count = reader.mapCount(); count > 0; count--) tags.set(reader.string(), reader.string());
+    for (let count = reader.mapCount(); count > 0; count--) {
+      const key = reader.string();
+      if (needed?.has(key) === false) reader.skipString();
+      else tags.set(key, reader.string());
+    }
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
   }
