@@ -97,7 +97,7 @@ export class FileChoice {
 
     const settings = kept?.settings ?? (reused ? { ...bare, files: reused[0]!.files } : bare);
     const inherited = reused?.[0] ?? await this.#describeNew(settings, targets, kept?.base);
-    const next = { ...inherited, origins: withChanges(inherited, names, hosts, turn?.stamp ?? 0) };
+    const next = { ...inherited, origins: withChanges(inherited, names, targets, turn?.stamp ?? 0) };
     const isMeant = (member: string) =>
       history.selected!.has(member) || ungrantedFiles(member, next.origins).length === 0;
     const scope = {
@@ -113,7 +113,11 @@ export class FileChoice {
       ...scope,
     }));
     const meant = [...own, ...kept?.grants ?? []];
-    checkChanges(settings, hosts.map((host) => ({ host, next, files: unmeantFiles(host, next, meant) })));
+    checkChanges(
+      settings,
+      targets,
+      hosts.map((host) => ({ host, next, files: unmeantFiles(host, next, meant) })),
+    );
     const isRetained = settings.retain || settings.retainsByDefault && history.value !== undefined;
     const unmeant = isRetained ? await unmeantRetention(targets, next, meant) : undefined;
     if (unmeant !== undefined && settings.retain) throw new Error(unmeant.refusal);
@@ -180,12 +184,13 @@ async function reuseSets(
   }
   checkChanges(
     settings,
+    targets,
     choices.map(({ host, next }) => ({
       host,
       next,
       files: unmeantFiles(host, next, [named, ...reuseGrants(next)]),
     })),
   );
-  if (distinct.length > 1 && settings.retain) throw new Error(differentSetsText(settings, choices));
+  if (distinct.length > 1 && settings.retain) throw new Error(differentSetsText(settings, targets, choices));
   return distinct;
 }

@@ -215,11 +215,14 @@ function conflictOf(
   return files.length === 0 ? undefined : { base, files, affected: changes.map(({ host }) => host) };
 }
 
+/** A host that may take the base's file may also take the edited one. */
 function editsOf(base: Origins, names: readonly string[]): Pick<KeptChoice, "edits" | "grants"> {
   return {
     edits: names.map((name) => ({ kind: "named", names: [name], stamp: 0, over: lineageOf(base, name).key })),
-    grants: base.grants.filter(({ kind }) => kind === "named")
-      .map((grant) => ({ ...grant, names: grant.names.filter((name) => names.includes(name)) })),
+    grants: base.grants.map((grant) => ({
+      ...grant,
+      names: grant.names.filter((name) => names.includes(name)),
+    })),
   };
 }
 

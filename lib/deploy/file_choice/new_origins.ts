@@ -7,12 +7,14 @@ import {
   differingFiles,
   type Grant,
   hostList,
+  isOnlyCode,
   type Lineage,
   lineageOf,
   type Origins,
 } from "../model/origins.ts";
 import { renamedArchives } from "../model/renamed_archives.ts";
 import type { DeploymentHistory } from "../rollback/history.ts";
+import type { TargetFiles } from "./target_files.ts";
 
 /** A host that has missed more promotions in a row must be sent the code. */
 const REPLACED_MAX = 16;
@@ -24,27 +26,39 @@ const REPLACED_MAX = 16;
 export function withChanges(
   next: Candidate,
   named: readonly string[],
-  hosts: readonly HostFiles[],
+  { hosts, releases }: TargetFiles,
   stamp: number,
 ): Origins {
   const { version, origins } = next;
   const isFirstRollout = hosts.every(({ runs }) => runs.at(-1)?.version !== version);
-  const changed = named.flatMap((name): Lineage[] => {
-    const { key } = lineageOf(origins, name);
-    const earlier = hosts.map((host) => replacedOn(host, origins, name)).filter(({ length }) => length > 0);
-    if (earlier.length === 0) return [];
+  const copiesOf = (name: string) =>
+    hosts.map((host) => replacedOn(host, origins, name)).filter(({ length }) => length > 0);
+  const names = named.filter((name) => copiesOf(name).length > 0);
+  // If other hosts got this payload with other files, the difference may be a secret of these hosts.
+  const isVariant = names.filter((name) => name !== SIGNATURE_FILE).length > 1 &&
+    releases.some((each) => each.version === version && !each.isTarget && each.files !== next.files);
+  const changed = names.flatMap((name): Lineage[] => {
+    const inherited = lineageOf(origins, name);
+    const { key } = inherited;
+    const earlier = copiesOf(name);
     if (isFirstRollout) {
-      const lists = earlier.map((copies) => copies.flatMap(({ key, replaces = [] }) => [key, ...replaces]));
+      const lists = earlier.map((copies) => copies.flatMap(({ key, replaces }) => [key, ...replaces]));
       // If the rollout fails, a host that it never reached must not count as having had the same file.
-      const replaces = [...new Set(lists[0])].filter((each) => lists.every((list) => list.includes(each)));
+      const common = [...new Set(lists[0])].filter((each) => lists.every((list) => list.includes(each)));
+      const replaces = !isVariant ? common : inherited.codeOf === version ? inherited.replaces : [];
       return [{ name, key, codeOf: version, codeAt: stamp, replaces: replaces.slice(0, REPLACED_MAX) }];
     }
     // A canary that already has this file makes this the same change as before.
     if (hosts.some(({ present }) => present && lineageOf(present, name).key === key)) return [];
     const copies = earlier.flat();
-    const { codeOf, codeAt, replaces } = copies.find((each) => each.codeOf === version) ?? copies[0]!;
-    const code = codeOf === version ? { codeOf, replaces } : { replaces: [] };
-    return [{ name, key, codeAt, ...code, updatedAt: stamp } as Lineage];
+    const copy = copies.find((each) => each.codeOf === version) ?? copies[0]!;
+    const isRebuilt = copy.codeOf === version &&
+      hosts.some(({ present }) => present && isOnlyCode(present, copy.name, version));
+    const code = {
+      ...copy.codeOf === version && { codeOf: version },
+      replaces: isRebuilt ? copy.replaces : [],
+    };
+    return [{ name, key, codeAt: copy.codeAt, ...code, updatedAt: stamp }];
   });
   const others = origins.files.filter(({ name }) => !changed.some((each) => each.name === name));
   return { ...origins, files: [...others, ...changed] };

@@ -5,8 +5,10 @@ import { shellCommand } from "../../base/shell_command.ts";
 import { type Candidate, type HostFiles, isGranted } from "../file_sets/file_rule.ts";
 import { fileFlags, filesText, rolloutCommandOrPattern, selectionFlags } from "../model/advised_command.ts";
 import { ABSENT, differingFiles, type Grant, isFull, lineageOf, namesIn } from "../model/origins.ts";
+import { isGoodRun } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { quoted, releasesOf, targetsOf } from "../rollback/history.ts";
+import { payloadFilesOf } from "./payload_files.ts";
 import type { TargetFiles } from "./target_files.ts";
 
 /** The set that a host would get. */
@@ -21,7 +23,7 @@ interface Change extends Choice {
 }
 
 /** @throws {Error} if a change is not meant for its host. */
-export function checkChanges(settings: Settings, changes: readonly Change[]): void {
+export function checkChanges(settings: Settings, targets: TargetFiles, changes: readonly Change[]): void {
   const refused = changes.filter(({ files }) => files.length > 0);
   if (refused.length === 0) return;
   const hosts = listNames(refused.map(({ host }) => host.member));
@@ -29,8 +31,8 @@ export function checkChanges(settings: Settings, changes: readonly Change[]): vo
   const { next } = refused[0]!;
   if (settings.namedFiles.length > 0 || !files.some((name) => namesIn(next.origins).includes(name))) {
     const them = files.length === 1 ? "it" : "them";
-    const flags = ["-keep-files", ...fileFlags(settings.namedFiles)];
-    const keep = settings.namedFiles.length > 0 ? flags : ["-keep-files", ...codeFlags(refused)];
+    const sent = settings.namedFiles.length > 0 ? settings.namedFiles : changedFiles(changes);
+    const keep = ["-keep-files", ...fileFlags([...sent, ...requiredFiles(settings, targets, changes)])];
     throw new Error(
       `This rollout lacks the ${filesText(files)}, which ${hosts} would lose. ` +
         `To remove ${them}, add ${fileFlags(files, []).join(" ")}. ` +
@@ -41,59 +43,98 @@ export function checkChanges(settings: Settings, changes: readonly Change[]): vo
     `The files of ${quoted(next)} would change the ${
       filesText(files)
     } on ${hosts}, but were not sent there. ` +
-      codeOnlyAdvice(settings, changes),
+      promotionAdvice(settings, targets, changes),
   );
 }
 
 /** Explains that a retained value has only one set. */
-export function differentSetsText(settings: Settings, choices: readonly Choice[]): string {
+export function differentSetsText(
+  settings: Settings,
+  targets: TargetFiles,
+  choices: readonly Choice[],
+): string {
   const groups = [...Map.groupBy(choices, ({ next }) => next).entries()];
   const where = groups.slice(0, 8).map(([next, same]) => `${quoted(next)} on ${listNames(membersOf(same))}`);
   const [first, ...others] = groups.map(([next]) => next.origins);
   const files = new Set(others.flatMap((other) => differingFiles(first!, other)));
   return `The targets have different files, and only one set can be retained: ${where.join("; ")}. ` +
     `Omit -retain. Or, to give all of them the same ${filesText([...files])}, run: ` +
-    commandWith(settings, ["-keep-files", ...fileFlags([...files])]);
+    commandWith(settings, [
+      "-keep-files",
+      ...fileFlags([...files, ...changedFiles(choices), ...requiredFiles(settings, targets, choices)]),
+    ]);
 }
 
-/** Suggests one command for each group of hosts that have the same files apart from the code. */
-function codeOnlyAdvice(settings: Settings, changes: readonly Change[]): string {
-  const code = codeFlags(changes);
+/** A refused file that was changed along with a payload may be code or a secret. Only the user knows which. */
+function promotionAdvice(settings: Settings, targets: TargetFiles, changes: readonly Change[]): string {
+  const rebuilt = changes.filter(({ host, files }) => !host.present && files.length > 0);
+  if (rebuilt.length > 0) {
+    const names = namesIn(rebuilt[0]!.next.origins);
+    return `${sendText(names, rebuilt)}: ${commandFor(settings, rebuilt, fileFlags(names))}`;
+  }
   const behind = changes.filter(({ host, files }) =>
-    files.length > 0 || host.runs.at(-1)?.version !== settings.version
+    host.present && (files.length > 0 || host.runs.at(-1)?.version !== settings.version)
   );
-  const keyOf = ({ host: { present } }: Change) =>
-    present?.files.filter(({ name, key }) => key !== ABSENT && !code.includes(`-file=${name}`))
-      .map(({ name, key }) => `${name} ${key}`).sort().join();
-  const commands = [...Map.groupBy(behind, keyOf).values()].map((same) =>
-    commandWith({ ...settings, retain: false, filterNodes: membersOf(same), filterTags: {} }, [
-      "-keep-files",
-      ...code,
-    ])
-  );
-  const all = [...new Set([...code, ...fileFlags(changes.flatMap(({ files }) => files))])];
+  const refused = new Set(changes.flatMap(({ files }) => files));
+  const changed = changedFiles(changes);
+  const required = requiredFiles(settings, targets, behind);
+  const code = changed.filter((name) => !refused.has(name));
+  const mayBeCode = (name: string) =>
+    code.length === 0 || changes.some(({ next }) => lineageOf(next.origins, name).codeOf !== undefined);
+  const doubtful = [...new Set([...changed.filter(mayBeCode), ...required]).difference(new Set(code))];
+  const all = fileFlags([...changed, ...requiredFiles(settings, targets, changes)]);
   const retain = settings.retain
     ? `Only files that all hosts have can be retained, as with \`${
       commandWith(settings, ["-keep-files", ...all])
     }\`. `
     : "";
-  return `${retain}To deploy only the code, run: ${commands.join(" && ")}`;
+  const codeOnly = groupCommands(settings, behind, code);
+  if (doubtful.length === 0) return `${retain}To deploy only the code, run: ${codeOnly}`;
+  const [send, files] = [sendText(doubtful, behind), filesText(doubtful)];
+  const withDoubtful = groupCommands(settings, behind, [...code, ...doubtful]);
+  return code.length === 0 || required.some((name) => doubtful.includes(name))
+    ? `${retain}${send}: ${withDoubtful}`
+    : `${retain}${send} \`${withDoubtful}\`. To leave the ${files} unchanged there, run \`${codeOnly}\``;
 }
 
-/** The flags for the files that may change. If none may, the user has to send the others. */
-function codeFlags(changes: readonly Change[]): string[] {
-  const refused = new Set(changes.flatMap(({ files }) => files));
-  const changed = new Set(
-    changes.flatMap(({ host: { former, present = former }, next: { origins } }) =>
-      present ? differingFiles(present, origins).filter((name) => namesIn(origins).includes(name)) : []
-    ),
+/** One command for each group of hosts that have the same files apart from those that are sent. */
+function groupCommands(settings: Settings, changes: readonly Change[], sent: readonly string[]): string {
+  const keyOf = ({ host: { present } }: Change) =>
+    present?.files.filter(({ name, key }) => key !== ABSENT && !sent.includes(name))
+      .map(({ name, key }) => `${name} ${key}`).sort().join();
+  const flags = ["-keep-files", ...fileFlags(sent)];
+  return Array.from(Map.groupBy(changes, keyOf).values(), (same) => commandFor(settings, same, flags)).join(
+    " && ",
   );
-  const isCode = (name: string) =>
-    changes.some(({ next }) => lineageOf(next.origins, name).codeOf === next.version);
-  const choices = [[...changed].filter((name) => !refused.has(name)), [...changed].filter(isCode), [
-    ...changed,
-  ]];
-  return fileFlags(choices.find(({ length }) => length > 0) ?? []);
+}
+
+function commandFor(settings: Settings, choices: readonly Choice[], flags: readonly string[]): string {
+  return commandWith({ ...settings, retain: false, filterNodes: membersOf(choices), filterTags: {} }, flags);
+}
+
+function sendText(names: readonly string[], choices: readonly Choice[]): string {
+  const copies = names.length === 1 ? "copy" : "copies";
+  return `To send your ${copies} of the ${filesText(names)} to ${listNames(membersOf(choices))}, run`;
+}
+
+/** The files that the hosts would receive. */
+function changedFiles(changes: readonly Choice[]): string[] {
+  const names = changes.flatMap(({ host: { former, present = former }, next: { origins } }) =>
+    present ? differingFiles(present, origins).filter((name) => namesIn(origins).includes(name)) : []
+  );
+  return [...new Set(names)];
+}
+
+/** The files that `-keep-files` does not keep for these hosts, because they once got the payload with files of its own. */
+function requiredFiles(
+  { version, dropped = [] }: Settings,
+  { history, releases }: TargetFiles,
+  choices: readonly Choice[],
+): readonly string[] {
+  if (choices.every(({ host }) => host.runs.findLast(isGoodRun)?.version === version)) return [];
+  const hosts = new Map(membersOf(choices).map((member) => [member, history.hosts.get(member)!]));
+  const { missing, ownSet } = payloadFilesOf({ ...history, hosts }, releases, version, dropped);
+  return ownSet ? [] : missing;
 }
 
 /**

@@ -13,9 +13,10 @@ export class TargetFiles {
   readonly history: DeploymentHistory;
   /** The targets that take files and have answered. */
   readonly hosts: readonly HostFiles[];
+  /** Oldest first, without the releases that are still running. */
+  readonly releases: readonly KnownRelease[];
   readonly #leader: LeaderContext;
   readonly #finder: OriginFinder;
-  readonly #releases: readonly KnownRelease[];
 
   static async of(leader: LeaderContext, history: DeploymentHistory): Promise<TargetFiles> {
     const { name, value } = history;
@@ -42,7 +43,7 @@ export class TargetFiles {
     this.#leader = leader;
     this.#finder = finder;
     // A rollout's own release is known by the time of its turn.
-    this.#releases = releasesOf(history).filter((release) => !isRunning(history, release));
+    this.releases = releasesOf(history).filter((release) => !isRunning(history, release));
   }
 
   /**
@@ -67,7 +68,7 @@ export class TargetFiles {
   /** A host without files is not new if its last release was for none of the targets that have files. */
   async #withFormer(host: HostFiles): Promise<HostFiles> {
     if (host.present !== undefined) return host;
-    const release = this.#releases.findLast(({ files, targets }) => files && targets?.includes(host.member));
+    const release = this.releases.findLast(({ files, targets }) => files && targets?.includes(host.member));
     const isApart = release !== undefined && !isForAllHosts(this.history, release) &&
       !this.hosts.some(({ member, present }) => present && release.targets!.includes(member));
     if (!isApart) return host;

@@ -10,6 +10,7 @@ import {
   type Grant,
   isFull,
   isListed,
+  isOnlyCode,
   type Lineage,
   lineageOf,
   namesIn,
@@ -46,7 +47,12 @@ export interface Candidate extends VersionIdentity {
  */
 export function unmeantFiles(host: HostFiles, next: Candidate, meant?: readonly Grant[]): string[] {
   const { member, runs, former, present = former, working } = host;
-  if (present === undefined) return meant === undefined ? withheldFiles(member, next.origins) : [];
+  if (present === undefined) {
+    const isSent = ({ kind, names }: Grant, name: string) =>
+      names.includes(name) &&
+      (kind === "named" || kind === "promoted" && isOnlyCode(next.origins, name, next.version));
+    return withheldFiles(member, next.origins).filter((name) => !meant?.some((grant) => isSent(grant, name)));
+  }
   const last = runs.at(-1);
   const grants = [
     ...(meant ?? []).map(({ hosts: _, ...grant }) => grant),
@@ -65,7 +71,7 @@ export function unmeantFiles(host: HostFiles, next: Candidate, meant?: readonly 
 }
 
 function allows(grant: Grant, host: HostFiles, next: Candidate, name: string): boolean {
-  const { kind, names, over, id, undoes, shared = [], isWhole } = grant;
+  const { kind, names, over, id, undoes, shared = [], since = Infinity } = grant;
   const { member, runs, present, working = present } = host;
   const { version, files = "" } = runs.at(-1) ?? {};
   const { key, codeOf, replaces } = lineageOf(next.origins, name);
@@ -75,16 +81,20 @@ function allows(grant: Grant, host: HostFiles, next: Candidate, name: string): b
     return covers(grant, member) && (over ?? lineageOf(present!, name).key) === lineageOf(present!, name).key;
   }
   if (kind === "promoted") {
-    const isReplaced = (own: Origins | undefined) => replaces?.includes(lineageOf(own!, name).key) ?? true;
+    const isReplaced = (own: Origins | undefined) => replaces.includes(lineageOf(own!, name).key);
     return covers(grant, member) && codeOf !== version && [present, working].some(isReplaced);
   }
   const hasRun = id !== undefined && runs.some((run) => run.files === id);
-  const wasSent = covers(grant, member) || isGranted(next.origins.grants, name, member);
+  const wasGranted = isGranted(next.origins.grants, name, member);
+  const wasSent = covers(grant, member) || wasGranted;
+  const isOwn = limitedFiles(present!).some((file) => file.name === name) &&
+    !isOnlyCode(present!, name, version);
   const isMeant = undoes === undefined
-    ? hasRun && covers(grant, member)
+    ? covers(grant, member) && (hasRun || id !== undefined && wasGranted && !isOwn)
     : runs.findLast(({ state }) => state === "ok")?.files === id ||
       undoes.includes(files) && (hasRun || wasSent && shared.includes(files));
-  return isMeant && (isWhole || !undoneUpdates(host, { ...next, files: id! }).includes(name));
+  const isAsked = covers(grant, member) && (lineageOf(working!, name).updatedAt ?? 0) >= since;
+  return isMeant && (isAsked || !undoneUpdates(host, { ...next, files: id! }).includes(name));
 }
 
 function covers({ hosts }: Grant, member: string): boolean {
@@ -100,6 +110,14 @@ export function isGranted(grants: readonly Grant[], name: string, member: string
 
 export function ungrantedFiles(member: string, origins: Origins): string[] {
   return namesIn(origins).filter((name) => !isGranted(origins.grants, name, member));
+}
+
+/** The files that a host without files must not take from an event, which was not sent with that host in mind. */
+export function foreignFiles(member: string, { version, origins }: Candidate): string[] {
+  return ungrantedFiles(member, origins).filter((name) =>
+    name !== SIGNATURE_FILE && !isOnlyCode(origins, name, version) ||
+    withheldFiles(member, origins).includes(name)
+  );
 }
 
 /** The files that no command has meant for all hosts. */
@@ -159,7 +177,7 @@ export function chooseSet(
   const own = candidates.find(({ version, files }) => files === ownSetOf(host, version));
   const isMeant = (next: Candidate) =>
     host.present === undefined
-      ? next.files === preferred || ungrantedFiles(host.member, next.origins).length === 0
+      ? next.files === preferred || foreignFiles(host.member, next).length === 0
       : unmeantFiles(host, next, own ? [] : reuseGrants(next)).length === 0;
   return candidates.find((each) => each !== own && isMeant(each)) ?? own ?? candidates[0];
 }

@@ -1,8 +1,19 @@
 /** Completes hosts and sets with their origins. If a set was stored without any, they are derived from its releases. */
+import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import type { Revision } from "../../retained/revision.ts";
 import { contentOf, type FileList } from "../../transfer/file_list.ts";
-import { type Grant, hostList, keyOf, type Lineage, type Origins } from "../model/origins.ts";
+import {
+  differingFiles,
+  type Grant,
+  hostList,
+  isOnlyCode,
+  keyOf,
+  type Lineage,
+  lineageOf,
+  type Origins,
+} from "../model/origins.ts";
 import type { KnownRelease } from "../model/release.ts";
+import { identityOf } from "../model/version_identity.ts";
 import type { Base } from "./command_upload.ts";
 import type { Candidate, FileRun, HostFiles } from "./file_rule.ts";
 
@@ -11,6 +22,9 @@ export interface RetainedSet {
   readonly files: string;
   readonly revision: Revision;
 }
+
+/** How many earlier sets to look for, per set. Each search for a set that is gone asks all members. */
+const EARLIER_MAX = 4;
 
 export class OriginFinder {
   readonly #releases: readonly KnownRelease[];
@@ -51,15 +65,12 @@ export class OriginFinder {
   async #derive(set: Base): Promise<Origins | undefined> {
     const list = await this.#listOf(set);
     if (list === undefined) return undefined;
-    const files = contentsOf(list).files.map((file) => ({
-      file,
-      senders: this.#sendersOf(set.files, file.name),
-    }));
+    const contents = contentsOf(list);
     const retained = this.#retained?.files === set.files ? [this.#retained] : [];
     return {
-      files: files.map(({ file, senders: [first] }) => this.#lineageOf(file, first, set.version)),
-      grants: files.flatMap(({ file: { name }, senders }) => {
-        const grants = senders.flatMap((each) => this.#grantOf(each, name));
+      files: await this.#lineagesOf(set, contents),
+      grants: contents.files.flatMap(({ name }) => {
+        const grants = this.#sendersOf(set.files, name).flatMap((each) => this.#grantOf(each, name));
         const isSettled = grants.some(({ hosts }) => hosts === undefined);
         const forAll = retained.map(({ revision: { stamp } }): Grant => ({
           kind: "named",
@@ -83,16 +94,46 @@ export class OriginFinder {
     return isNamed || !isOlder ? own : this.#sendersOf(keptFrom, name);
   }
 
-  #lineageOf({ name, key }: Lineage, sender: KnownRelease | undefined, version: string): Lineage {
-    const firsts = [...Map.groupBy(this.#releases, (each) => each.version).values()].map(([first]) => first!);
-    const code = firsts.findLast(({ revision, namedFiles, unchanged }) =>
-      revision.stamp <= (sender?.revision.stamp ?? 0) && namedFiles?.includes(name) &&
-      !unchanged?.names.includes(name)
-    );
-    const codeAt = code?.revision.stamp ?? 0;
-    return sender === undefined || firsts.includes(sender)
-      ? { name, key, codeAt, codeOf: sender?.version ?? version }
-      : { name, key, codeAt, updatedAt: sender.revision.stamp, ...code && { codeOf: code.version } };
+  /** Compares a set with the last one that its targets had before, and that a live member still has. */
+  async #lineagesOf({ version, files: id, holder }: Base, contents: Origins): Promise<Origins["files"]> {
+    const firstOf = (id: string | undefined) => this.#releases.findIndex(({ files }) => files === id);
+    const sender = this.#releases[firstOf(id)];
+    if (sender === undefined) return contents.files;
+    const { targets = [], keptFrom, namedFiles, unchanged, revision: { stamp } } = sender;
+    const older = this.#releases.slice(0, firstOf(id)).filter(({ files }) => files);
+    const reached = (release: KnownRelease) =>
+      targets.filter((member) =>
+        release.retains || !release.isSelection || release.targets?.includes(member)
+      );
+    const base = older.findLast(({ files }) => files === keptFrom);
+    const earlier = [
+      ...older.filter((each) => !sender.targets || reached(each).length > 0),
+      ...base ? [base] : [],
+    ];
+    for (const release of earlier.slice(-EARLIER_MAX).reverse()) {
+      const before = await this.set({ ...identityOf(release), holder }, undefined);
+      if (before === undefined) continue;
+      const changes = differingFiles(before.origins, contents).filter((name) => name !== SIGNATURE_FILE);
+      const isExact = release === earlier.at(-1) && targets.length > 0 &&
+        reached(release).length === targets.length &&
+        !older.some((each) => each.version === version);
+      return contents.files.map(({ name, key }): Lineage => {
+        const old = lineageOf(before.origins, name);
+        if (old.key === key) return old;
+        const isSent = (namedFiles?.includes(name) ?? true) && !unchanged?.names.includes(name);
+        if (isSent && before.version !== version) {
+          const replaces = changes.length === 1 ? [old.key, ...old.replaces] : isExact ? [old.key] : [];
+          return { name, key, codeOf: version, codeAt: stamp, replaces };
+        }
+        return {
+          ...old,
+          key,
+          updatedAt: stamp,
+          ...!isOnlyCode(before.origins, name, version) && { replaces: [] },
+        };
+      });
+    }
+    return contents.files;
   }
 
   #grantOf(release: KnownRelease, name: string): Grant | [] {
@@ -106,6 +147,11 @@ export class OriginFinder {
 
 /** Origins that tell only which files a set has. */
 export function contentsOf(list: FileList): Origins {
-  const lineageOf = (name: string) => ({ name, key: keyOf(contentOf(list, name)!), codeAt: 0, replaces: [] });
-  return { files: list.files.map(({ name }) => lineageOf(name)), grants: [] };
+  const files = list.files.map(({ name }) => ({
+    name,
+    key: keyOf(contentOf(list, name)!),
+    codeAt: 0,
+    replaces: [],
+  }));
+  return { files, grants: [] };
 }

@@ -13,10 +13,10 @@ import { EMPTY_SET } from "./empty_set.ts";
 import {
   type Candidate,
   chooseSet,
+  foreignFiles,
   type HostFiles,
   ownSetOf,
   reuseGrants,
-  ungrantedFiles,
   unmeantFiles,
 } from "./file_rule.ts";
 import { OriginFinder, type RetainedSet } from "./origin_finder.ts";
@@ -91,17 +91,24 @@ async function chooseOwnSet(
     const found = await finder.set({ version, files: set.id, holder: "" }, set.origins);
     if (found !== undefined) candidates.push({ ...found, origins: await withOwnTags(local, found.origins) });
   }
-  const { isRetained } = local;
-  const next = chooseSet(host, candidates, isRetained && match?.id || local.retained?.files);
+  const { isRetained, retained } = local;
+  // A retained event has no set, because each host chooses its own. Only a set without origins gets the benefit of the
+  // doubt, because a new host cannot tell whom it was for.
+  const preferred = retained && originOf(retained.revision) === "rollout"
+    ? retained.files
+    : isRetained && !match?.origins
+    ? match?.id
+    : undefined;
+  const next = chooseSet(host, candidates, preferred);
   if (next === undefined) return undefined;
   const set = sets.find(({ id }) => id === next.files)!;
-  if (request.trigger === "catch-up") local.onRetainedSet(set);
-  // Unlike a rollout, a plain event was not sent with a new host in mind.
-  const isStranger = host.present === undefined && request.trigger === "event" && !isRetained &&
-    next.files !== local.retained?.files;
-  const unmeant = isStranger
-    ? ungrantedFiles(host.member, next.origins)
-    : unmeantFiles(host, next, [...request.meant ?? [], ...reuseGrants(next)]);
+  const unmeant = host.present !== undefined || request.trigger === "rollout"
+    ? unmeantFiles(host, next, [...request.meant ?? [], ...reuseGrants(next)])
+    : next.files === preferred
+    ? unmeantFiles(host, next)
+    : foreignFiles(host.member, next);
+  // On a host without files, `-keep-files` would build on a refused set.
+  if (request.trigger === "catch-up" && (host.present || unmeant.length === 0)) local.onRetainedSet(set);
   refuseIfAny(unmeant, request, host, next);
   return set;
 }

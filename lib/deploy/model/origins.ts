@@ -3,7 +3,8 @@
  * travel and are stored with the set, so a host can judge a set without a leader and without any history of releases.
  * file_sets/file_rule.ts makes that judgment, and file_choice/new_origins.ts creates the origins.
  */
-import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { hashText } from "../../base/seeded_random.ts";
 import { isValidSet, SET_SUMMARY_FIELDS } from "../../transfer/file_set.ts";
 
@@ -22,11 +23,11 @@ const LINEAGE = objectOf({
   /** The last payload whose first rollout changed the file, and that rollout's stamp. This makes the file _code_. */
   codeOf: TEXT,
   codeAt: NUMBER,
-  /** The keys of the contents that this code succeeds. Missing if they are unknown. */
+  /** The keys of the contents that a promotion may replace with this one. */
   replaces: listOf(TEXT),
   /** The stamp of a later rollout that changed the file but not the payload. */
   updatedAt: NUMBER,
-}, ["codeOf", "replaces", "updatedAt"]);
+}, ["codeOf", "updatedAt"]);
 export type Lineage = Of<typeof LINEAGE>;
 
 /** One command's permission to change some files. */
@@ -52,9 +53,9 @@ export const GRANT = objectOf({
   /** For a rollback: the IDs of the sets that it undoes, and of those among them that were not only for some hosts. */
   undoes: listOf(TEXT),
   shared: listOf(TEXT),
-  /** True if a rollback may also undo separate updates. */
-  isWhole: FLAG,
-}, ["hosts", "tags", "except", "over", "id", "undoes", "shared", "isWhole"]);
+  /** A rollback may also undo the separate updates from this stamp on. */
+  since: NUMBER,
+}, ["hosts", "tags", "except", "over", "id", "undoes", "shared", "since"]);
 export type Grant = Of<typeof GRANT>;
 
 /** `grants` has only commands that succeeded, oldest first. */
@@ -93,6 +94,15 @@ export function keyOf(text: string): string {
 
 export function lineageOf({ files }: Origins, name: string): Lineage {
   return files.find((file) => file.name === name) ?? { name, key: ABSENT, codeAt: 0, replaces: [] };
+}
+
+/**
+ * If a payload changed only one file, that file is certainly its code. Among several, any one may be a secret that was
+ * sent along with the code.
+ */
+export function isOnlyCode({ files }: Origins, name: string, payload: string | undefined): boolean {
+  const code = files.filter((file) => file.codeOf === payload && file.name !== SIGNATURE_FILE);
+  return code.length === 1 && code[0]!.name === name;
 }
 
 /** The names of the files that the set has. */

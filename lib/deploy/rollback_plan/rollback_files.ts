@@ -65,9 +65,9 @@ export class RollbackFiles {
     const { settings, mark, word } = asked;
     const groups = await this.#groups(routes.destinations, settings.keepFiles);
     // A plain rollback is asked to undo the updates among its releases.
+    const since = word === undefined && !settings.keepFiles ? mark.since?.stamp ?? 0 : undefined;
     const isUnasked = (host: HostFiles, name: string) =>
-      word !== undefined || settings.keepFiles ||
-      lineageOf(host.working!, name).updatedAt! < (mark.since?.stamp ?? 0);
+      lineageOf(host.working!, name).updatedAt! < (since ?? Infinity);
     const [first] = groups.filter(({ hosts, updates }) => updates.some((name) => isUnasked(hosts[0]!, name)));
     const isWhole = settings.isAutomatic || !settings.keepFiles && word !== restoredBy(mark)?.version;
     const main = routes.main.files ? await this.#targets.describe({ ...routes.main, holder: "" }) : undefined;
@@ -77,7 +77,10 @@ export class RollbackFiles {
           "If you still need that update, send it again afterwards with -keep-files";
       return {
         mark,
-        files: { ...main && this.#origins(main, mark, isWhole), ...warning && { keptWarning: warning } },
+        files: {
+          ...main && this.#origins(main, mark, isWhole ? 0 : since),
+          ...warning && { keptWarning: warning },
+        },
       };
     }
     if (!settings.keepFiles || word === undefined || groups.length > 1 || isSigned(first.version)) {
@@ -91,7 +94,7 @@ export class RollbackFiles {
     };
     return {
       mark: kept,
-      files: { ...this.#origins(set, kept, false), kept: { from, names: first.updates } },
+      files: { ...this.#origins(set, kept), kept: { from, names: first.updates } },
     };
   }
 
@@ -148,7 +151,7 @@ export class RollbackFiles {
   }
 
   /** What lets a host that is away follow the rollback, if that retains its version. */
-  #origins(main: Candidate, mark: RollbackMark, isWhole: boolean): Pick<Settings, "origins" | "meant"> {
+  #origins(main: Candidate, mark: RollbackMark, since?: number): Pick<Settings, "origins" | "meant"> {
     const { history } = this.#targets;
     const restored = mark.to ?? main;
     const rule = new RollbackRule(history, restored);
@@ -162,11 +165,14 @@ export class RollbackFiles {
       id: restored.files,
       undoes: idsOf(undone),
       shared: idsOf(undone.filter((version) => rule.isShared(version))),
-      isWhole,
       ...!rule.isForAll &&
         { hosts: hostList(history.away.filter(isMeant)), ...exceptionsOf(history, isMeant) },
     };
-    return { origins: main.origins, meant: [grant] };
+    if (since === undefined) return { origins: main.origins, meant: [grant] };
+    if (history.selected === undefined) return { origins: main.origins, meant: [{ ...grant, since }] };
+    // Only the selected hosts give up their updates.
+    const hosts = hostList([...history.absent, ...history.hosts.keys()].filter(isMeant));
+    return { origins: main.origins, meant: [grant, { ...grant, since, hosts }] };
   }
 
   #refusalText({ settings, word }: AskedRollback, groups: readonly Group[]): string {

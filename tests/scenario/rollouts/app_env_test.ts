@@ -127,6 +127,17 @@ Deno.test("app env changes a host that was down, unless that has a .env of its o
   }
 });
 
+Deno.test("app env changes a host that missed the rollback of the previous edit", async () => {
+  const { world, fleet, hosts, change } = await start("-file=.env", "-retain");
+  await change(0, { B: "bad" });
+  await fleet.leave(hosts[1]);
+  equal((await world.run(hosts[0], "rollback deploy")).exitCode, 0);
+  await change(0, { B: "good" });
+  hosts[1].start();
+  await world.pass(30_000);
+  equal(envOf(hosts[1]), "A=.env\nB='good'\n");
+});
+
 for (const retain of [["-retain"], []]) {
   for (const refused of ["app env", "-keep-files"]) {
     Deno.test(`after Ctrl-C in app env, a refused ${refused} suggests a way to finish the change (${retain[0] ?? "not retained"})`, async () => {

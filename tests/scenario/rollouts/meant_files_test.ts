@@ -42,6 +42,13 @@ const ENDS = [
   ["a canary's later secret is not promoted", `${FIRST}; v2 K app=2 @a; v2 K env=own @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
   ["the successor of a canary's secret is not promoted", `${FIRST}; v1 K env=own @a; v2 app=2 env=own2 @a; v2 S R`, "v2(2,own2) v1(1,e1), exit 1"],
   ["a canary that always gets its own secret is not promoted", `${FIRST}; v2 app=2 env=own @a; v3 app=3 env=own2 @a; v3 S R`, "v3(3,own2) v1(1,e1), exit 1"],
+  ["a secret that replaces one of the payload's two files is not promoted", `${FIRST}; v2 app=2 env=e2 @a; v2 K env=own @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
+  ["a secret that came with an earlier payload is not promoted", `${FIRST}; v2 K env=own @a; v3 K app=3 @a; v3 S R`, "v3(3,own) v1(1,e1), exit 1"],
+  ["a second group's secret is not promoted", `${FIRST}; v2 K app=2 @a; v2 app=2 env=own @b; v2 S @a,b,c`, "v2(2,e1) v2(2,own) v2(2,e1), exit 0"],
+  ["nor is it promoted while the canary is down", `${FIRST}; v2 K app=2 @a; down a; v2 app=2 env=own @b; v2 @c`, "v2(2,own) v1(1,e1), exit 1"],
+  ["a new host takes no canary's secret from a retained event", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; ev v2 R; join c`, "v2(2,own) v1(1,e1) none, exit 0"],
+  ["nor from a later event", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; ev v2 R; join c; ev v2`, "v2(2,own) v1(1,e1) none, exit 0"],
+  ["a new host takes a canary's code from a retained event", `${FIRST}; v2 K app=2 @a; ev v2 R; join c`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
   ["a canary's secret is not retained while the others are down", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; down b; v2 S R; up b`, "v2(2,own) v1(1,e1), exit 1"],
   ["a failed rollout to all hosts grants nothing", `${GROUPS}; v2 app=2 env=e2 fail=a; v2 @a; v2 S`, "v2(2,e2) v1(1,prod), exit 1"],
 
@@ -49,6 +56,9 @@ const ENDS = [
   ["a forgotten production host refuses staging's version", `${GROUPS}; down b; prune b; v2 R app=2 env=stage @a; up b`, "v2(2,stage) v1(1,prod), exit 0"],
   ["so does one that only ever caught up", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; up c`, "v2(2,stage) v2(2,stage) v1(1,e1), exit 0"],
   ["so does one that was rebuilt meanwhile", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; lose c`, "v2(2,stage) v2(2,stage) none, exit 0"],
+  ["it refuses a later event too", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; lose c; ev v2`, "v2(2,stage) v2(2,stage) none, exit 0"],
+  ["it refuses a later version that keeps the secret", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; lose c; v3 K app=3`, "v2(2,stage) v2(2,stage) none, exit 1"],
+  ["it takes files that are sent to it", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; lose c; v2 app=2 env=e1 @c`, "v2(2,stage) v2(2,stage) v2(2,e1), exit 0"],
   ["the last zone retains while a host of the first is down", `${FIRST}; down b; v2 K app=2 @a,b; v2 R K app=2 @c; up b`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
 
   ["a rollback spares production that joined later", "v1 app=1 env=stage @a; v2 K app=2 @a; p2 app=p2 env=prod @b; rb v1", "v1(1,stage) p2(p2,prod), exit 1"],
@@ -60,6 +70,13 @@ const ENDS = [
   ["it also does so while it is down", `${FIRST}; v1 K env=e2 @a; v1 K env=e2 @b; v2 R K app=2; join c; down c; rb; up c`, "v1(1,e2) v1(1,e2) v1(1,e2), exit 0"],
   ["a new host follows a rollback while it is down", `${FIRST}; v2 R K app=2; join c; down c; rb; up c`, "v1(1,e1) v1(1,e1) v1(1,e1), exit 0"],
   ["a canary that is down follows its rollback", `${FIRST}; v2 K app=2 @b; down b; rb; up b`, "v1(1,e1) v1(1,e1), exit 0"],
+  ["a host that is down follows the rollback of a secret", `${FIRST}; v1 R K env=bad; down b; rb; up b`, "v1(1,e1) v1(1,e1), exit 0"],
+  ["it also does so after a later release", `${FIRST}; v1 R K env=bad; down b; rb; v2 R K app=2; up b`, "v2(2,e1) v2(2,e1), exit 0"],
+  ["it also does so if a filter selected it", `${FIRST}; v1 K env=bad @a,b; down b; rb @a,b; v2 R K app=2; up b`, "v2(2,e1) v2(2,e1), exit 0"],
+  ["it keeps the secret if the rollback did not select it", `${FIRST}; v1 K env=e2; down b; rb @a; v2 R K app=2; up b`, "v2(2,e1) v1(1,e2), exit 0"],
+  ["a later host returns to an earlier payload with the others", `${FIRST}; v2 R K app=2; join c; v1 R`, "v1(1,e1) v1(1,e1) v1(1,e1), exit 0"],
+  ["it also does so after a version that went zone by zone", `${FIRST}; v2 K app=2 @a; v2 R K app=2 @b; join c; v1 R`, "v1(1,e1) v1(1,e1) v1(1,e1), exit 0"],
+  ["a later host keeps its own secret from an earlier payload", `${FIRST}; v2 R K app=2; join c; v3 app=3 env=own @c; v1`, "v2(2,e1) v2(2,e1) v3(3,own), exit 1"],
 
   ["a forgotten host keeps its secret", `${OWN}; down b; prune b; v2 R K app=2; up b`, "v2(2,e1) v1(1,own), exit 0"],
   ["a host that is down keeps its secret", `${OWN}; down b; v2 R K app=2; up b`, "v2(2,e1) v1(1,own), exit 0"],
@@ -107,6 +124,7 @@ for (const [situation, sequence, expected] of ENDS) {
 
 const lastCommand = (text) => /run: (serf .*)$/m.exec(text)[1];
 const quotedCommand = (text) => /`(serf .*?)`/.exec(text)[1];
+const lastQuotedCommand = (text) => /`(serf [^`]*)`$/.exec(text)[1];
 
 /** The refused sequence, its message, which of its commands is pasted, and the end. */
 // deno-fmt-ignore
@@ -114,6 +132,14 @@ const REFUSALS = [
   [`${FIRST}; v2 R app=2`, /lacks the file env, which a and b would lose\. To remove it, add -drop=env\./, lastCommand, "v2(2,e1) v2(2,e1), retained v2"],
   [`${OWN}; v2 K app=2 @b; v2 S R`, /would change the file env on a, but were not sent there/, lastCommand, "v2(2,e1) v2(2,own), retained v1"],
   [`${OWN}; v2 K app=2 @b; v2 S R`, /Only files that all hosts have can be retained/, quotedCommand, "v2(2,new) v2(2,new), retained v2"],
+  [`${FIRST}; v3 app=3 env=e2 @a; v2 app=2 env=e3 @a; v2 S R`, /To send your copies of the files app and env to b, run/, lastCommand, "v2(2,e3) v2(2,new), retained v1"],
+  [`${FIRST}; v3 K app=2 @a; v2 app=2 env=e2 @a; v2 S`, /To send your copy of the file app to b, run/, quotedCommand, "v2(2,e2) v2(2,new), retained v1"],
+  [`${FIRST}; v2 app=2 env=e2 @a; v2 K env=own @a; v2 S R`, /only one set can be retained/, lastCommand, "v2(2,new) v2(2,new), retained v2"],
+  [`${GROUPS}; v2 app=2 env=own @a; v2 S`, /To leave the file env unchanged there/, lastQuotedCommand, "v2(2,own) v2(2,prod), nothing retained"],
+  [`${FIRST}; v3 K app=2 @a; v2 K env=e2 @a; v2 S`, /To send your copy of the file app to b/, quotedCommand, "v2(2,e2) v2(2,new), retained v1"],
+  [`${GROUPS}; lose b; v1 @b`, /To send your copies of the files app and env to b, run: serf rollout -node=b -file/, lastCommand, "v1(1,stage) v1(2,new), nothing retained"],
+  [`${FIRST}; v2 R K app=2; v2 R K env=e2; v1`, /To send your copy of the file env to a and b/, lastCommand, "v1(2,new) v1(2,new), retained v2"],
+  ["v1 R app=1; v2 R app=1 env=e1; v1 R", /lacks the file env/, lastCommand, "v1(2,e1) v1(2,e1), retained v1"],
   [`${OWN}; v1 R`, /only one set can be retained: 'v1@\w+' on a; 'v1@\w+' on b/, lastCommand, "v1(1,new) v1(1,new), retained v1"],
   [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1`, /would undo a separate update of the file env on a and b/, lastCommand, "v1(1,e2) v1(1,e2), retained v1"],
   [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1`, /To restore all the old files/, quotedCommand, "v1(1,e1) v1(1,e1), retained v1"],

@@ -68,13 +68,21 @@ export class FileChecker {
     return index === this.#index || exitCode !== 1 || hasRetained;
   }
 
-  /** A new host takes anything. One that was rebuilt must not catch up to what was retained while it was left out. */
+  /**
+   * A new host takes any rollout. One that was rebuilt must not catch up to what was retained while it was left out. An
+   * event sends no secret, so it gives a new host only one that was sent to that host, or retained by a rollout.
+   */
   #isForNewHost({ host, version }: Run, file: FileName): boolean {
+    const last = this.#commands.at(-1);
     const retainer = this.#commands.findLast(({ hasRetained }) => hasRetained);
-    if (this.#commands.at(-1)?.index === this.#index || retainer?.order.kind !== "rollout") return true;
-    return selects(retainer, host) || !retainer.act.before.has(host) ||
+    const isRunning = last?.index === this.#index;
+    if (isRunning && last.order.kind !== "event" || retainer?.order.kind === "rollback") return true;
+    const isRetained = retainer?.order.kind === "rollout" && retainer.order.payload === version.payload;
+    if (isRetained && (selects(retainer, host) || !retainer.act.before.has(host))) return true;
+    return !isRetained && file === "app" || version[file] === undefined && !isRetained ||
       this.#commands.some((command) =>
-        selects(command, host) && command.forward.some((each) => each[file] === version[file])
+        command.order.kind !== "event" && selects(command, host) &&
+        command.forward.some((each) => each[file] === version[file])
       );
   }
 
@@ -96,8 +104,28 @@ export class FileChecker {
     if (own.some((each) => each.version.text === sent.text)) {
       return !this.#undoesUpdate(host, sent, file, index);
     }
+    if (this.#isCommonReturn(host, sent, file, index)) return !this.#undoesUpdate(host, sent, file, index);
+    if (file === "env" && this.#isLaterSecret(sent)) return false;
     const replaced = [own.at(-1)!.version, workingOf(own)].map((each) => each?.[file]);
     return this.#lives.some((runs) => codeBefore(runs, sent, file).some((each) => replaced.includes(each)));
+  }
+
+  /** True if the file was sent to the host before it joined, and would not replace a secret of its own. */
+  #isCommonReturn(host: string, sent: Version, file: FileName, index: number): boolean {
+    const wasSent = (version: Version) =>
+      this.#commands.some((each) =>
+        each.index < index && each.order.kind === "rollout" && isForAll(each) && this.#counts(each) &&
+        each.forward.some((other) => other[file] === version[file])
+      );
+    return wasSent(sent) && (file === "app" || wasSent(this.#runs.get(host)!.at(-1)!.version));
+  }
+
+  /** True if the payload was first sent with its code, but not with this secret. */
+  #isLaterSecret({ payload, env }: Version): boolean {
+    const first = this.#commands.find(({ order, forward }) =>
+      order.payload === payload && forward.length > 0
+    );
+    return first?.order.app !== undefined && !first.forward.some((each) => each.env === env);
   }
 
   #wasDropped({ payload }: Version, file: FileName): boolean {
