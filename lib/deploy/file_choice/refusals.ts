@@ -7,7 +7,7 @@ import { fileFlags, filesText, rolloutCommandOrPattern, selectionFlags } from ".
 import { ABSENT, differingFiles, type Grant, isFull, lineageOf, namesIn } from "../model/origins.ts";
 import { isGoodRun } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
-import { quoted, releasesOf, targetsOf } from "../rollback/history.ts";
+import { quoted, releaseOf, releasesOf, targetsOf } from "../rollback/history.ts";
 import { payloadFilesOf } from "./payload_files.ts";
 import type { TargetFiles } from "./target_files.ts";
 
@@ -162,9 +162,19 @@ export async function unmeantRetention(
   );
   const isTaken = (name: string) =>
     hosts.some(({ present }) => present && differingFiles(present, origins).includes(name));
+  // A release that has failed grants nothing, but the host may well have its files.
+  const mayHave = (member: string, name: string) => {
+    const last = targets.releases.findLast((release) => release.files && release.targets?.includes(member));
+    return last !== undefined &&
+      hosts.some(({ runs, present }) =>
+        present && releaseOf(runs.at(-1)!, targets.releases) === last && runs.at(-1)!.files === last.files &&
+        !differingFiles(present, origins).includes(name)
+      );
+  };
   const unmeantFor = (member: string) =>
     entering.filter((name) =>
-      !isGranted(grants, name, member) && !(absent.includes(member) && isTaken(name))
+      !isGranted(grants, name, member) &&
+      !(absent.includes(member) && (isTaken(name) || mayHave(member, name)))
     );
   const [first, ...others] = members.filter((member) => unmeantFor(member).length > 0);
   if (first === undefined) return undefined;

@@ -1,6 +1,6 @@
 /** Collects which files a command's live targets have, so that the leader can apply the rule of file_rule.ts early. */
 import type { Base } from "../file_sets/command_upload.ts";
-import type { Candidate, HostFiles } from "../file_sets/file_rule.ts";
+import { type Candidate, type HostFiles, ungrantedFiles } from "../file_sets/file_rule.ts";
 import { OriginFinder } from "../file_sets/origin_finder.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { inheritedOrigins } from "../model/inherited_origins.ts";
@@ -65,15 +65,24 @@ export class TargetFiles {
     return inheritedOrigins(contents, all.filter((each) => each !== undefined));
   }
 
-  /** A host without files is not new if its last release was for none of the targets that have files. */
+  /** A host without files is not new if the targets have other files than the hosts of its last release were sent. */
   async #withFormer(host: HostFiles): Promise<HostFiles> {
     if (host.present !== undefined) return host;
-    const release = this.releases.findLast(({ files, targets }) => files && targets?.includes(host.member));
-    const isApart = release !== undefined && !isForAllHosts(this.history, release) &&
-      !this.hosts.some(({ member, present }) => present && release.targets!.includes(member));
-    if (!isApart) return host;
+    const { history } = this;
+    const release = this.releases.findLast(({ files, targets, isSelection, hasSucceeded }) =>
+      files && (targets?.includes(host.member) || isSelection === false && hasSucceeded)
+    );
+    if (release === undefined) return host;
+    const group = (release.targets ?? []).filter((each) =>
+      history.hosts.has(each) || history.away.includes(each)
+    );
+    const sets = this.hosts.flatMap(({ present }) => present ?? []);
+    const isCommon = (set: Origins) => group.every((member) => ungrantedFiles(member, set).length === 0);
+    const isAmong = isForAllHosts(history, release) ||
+      this.hosts.some(({ member, present }) => present && group.includes(member));
+    if (isAmong && (sets.length === 0 || sets.some(isCommon))) return host;
     const set = await this.describe({ ...identityOf(release), holder: "" });
-    return { ...host, former: set?.origins ?? { files: [], grants: [] } };
+    return { ...host, former: set?.origins ?? { files: [], grants: [] }, formerAt: release.revision.stamp };
   }
 
   get #runs(): PastRun[] {

@@ -34,6 +34,8 @@ export interface HostFiles {
    * of that set.
    */
   readonly former?: Origins;
+  /** The stamp of that set's release. */
+  readonly formerAt?: number;
 }
 
 /** A version with files. */
@@ -56,7 +58,7 @@ export function unmeantFiles(host: HostFiles, next: Candidate, meant?: readonly 
   const last = runs.at(-1);
   const grants = [
     ...(meant ?? []).map(({ hosts: _, ...grant }) => grant),
-    ...next.origins.grants.filter(({ stamp }) => stamp > stampOf(last)),
+    ...next.origins.grants.filter(({ stamp }) => stamp > (host.formerAt ?? stampOf(last))),
   ];
   const renamed = [...renamedArchives(present, next.origins).values()];
   // A failed run has not removed the files that it lacks, and no longer counts at all once it is rolled back.

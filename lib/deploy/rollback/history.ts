@@ -119,7 +119,10 @@ function withVersion(releases: readonly KnownRelease[], version: string | undefi
 }
 
 /** Finds the release that a run belongs to: the latest release of its version that is not newer than the run. */
-export function releaseOf(run: PastRun, releases: readonly KnownRelease[]): KnownRelease | undefined {
+export function releaseOf(
+  run: Parameters<typeof belongsTo>[0],
+  releases: readonly KnownRelease[],
+): KnownRelease | undefined {
   return withVersion(releases, run.version).findLast((release) => belongsTo(run, release));
 }
 

@@ -13,6 +13,7 @@ import {
   releasesOf,
   wasTarget,
 } from "./history.ts";
+import { leftOutTest } from "./left_out.ts";
 import { getsNoOutcome, hasEndedWell } from "./outcomes.ts";
 
 export class RollbackRule {
@@ -53,7 +54,7 @@ export class RollbackRule {
     const own = [lastRunOf(host), host.runs.findLast(({ state }) => state === "ok")];
     const present = own[0]?.origins;
     // For example, a secret was rotated zone by zone before the host joined.
-    const staysOrIsCommon = present &&
+    const staysOrIsCommon = present && !leftOutTest(this.#history, this.#version)(host.member) &&
       this.#limited?.every(({ name, key }) =>
         lineageOf(present, name).key === key || keepsUpdates && lineageOf(present, name).updatedAt
       );

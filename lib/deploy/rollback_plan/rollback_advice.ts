@@ -135,12 +135,12 @@ export class RollbackAdvice {
     // The hosts' tags may have changed since the command selected them.
     const selection = alsoNodes ? { filterNodes: alsoNodes, filterTags: {} } : this.#settings;
     const files = await RollbackFiles.of(this.#leader, this.#facts.history);
-    const kept = await files.keptUpdates(routes.destinations);
-    const command = rollbackToCommand(name, selection, word, kept.length > 0 ? ["-keep-files"] : []);
+    const kept = await files.keptUpdates(routes, { ...selection, name }, word);
+    const command = kept?.command ?? rollbackToCommand(name, selection, word);
     const version = quoted({ version: word, files: "" });
     const changed = (await changedFiles(this.#leader, this.#facts.history, routes.destinations)).filter((
       file,
-    ) => !kept.includes(file));
+    ) => !kept?.names.includes(file));
     const effect = changed.length === 0
       ? ""
       : `Restoring ${version} would change these files: ${changed.join(", ")}. `;

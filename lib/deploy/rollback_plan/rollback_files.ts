@@ -11,7 +11,7 @@ import type { CommandUpload } from "../file_sets/command_upload.ts";
 import { type Candidate, type HostFiles, undoneUpdates } from "../file_sets/file_rule.ts";
 import { contentsOf } from "../file_sets/origin_finder.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { filesText, rollbackToCommand } from "../model/advised_command.ts";
+import { filesText, rollbackToCommand, type Selection } from "../model/advised_command.ts";
 import { type Grant, hostList, lineageOf, namesIn } from "../model/origins.ts";
 import { restoredBy, type RollbackMark } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
@@ -83,6 +83,9 @@ export class RollbackFiles {
         },
       };
     }
+    if (!await hasWholeSet(this.#leader.files.search, settings.name, first.version)) {
+      throw new FilesGone(first.version);
+    }
     if (!settings.keepFiles || word === undefined || groups.length > 1 || isSigned(first.version)) {
       throw new Error(this.#refusalText(asked, groups));
     }
@@ -98,10 +101,19 @@ export class RollbackFiles {
     };
   }
 
-  /** The separate updates that `-keep-files` would keep on the way to these versions. */
-  async keptUpdates(destinations: Routes["destinations"]): Promise<readonly string[]> {
-    const [group, ...others] = await this.#groups(destinations, false);
-    return group === undefined || others.length > 0 || isSigned(group.version) ? [] : group.updates;
+  /**
+   * The separate updates that `-keep-files` would keep on the way to these versions, and the commands that do so.
+   * @returns undefined if there are none, or if a version is signed.
+   */
+  async keptUpdates(
+    { destinations }: Routes,
+    settings: Pick<Settings, "name"> & Selection,
+    word: string,
+  ): Promise<{ names: string[]; command: string } | undefined> {
+    const groups = await this.#groups(destinations, false);
+    const names = groups.flatMap(({ updates }) => updates);
+    if (names.length === 0 || groups.some(({ version }) => isSigned(version))) return undefined;
+    return { names, command: commandsFor(groups, settings, word, true) };
   }
 
   /** @param withSamePayload true to include the updates of hosts that keep their payload. */
@@ -133,7 +145,6 @@ export class RollbackFiles {
     const { files } = this.#leader;
     const { member: holder, runs, working } = hosts[0]!;
     const present = identityOf(runs.findLast(({ state }) => state === "ok")!);
-    if (!await hasWholeSet(files.search, name, earlier)) throw new FilesGone(earlier);
     const [old, updated] = await Promise.all(
       [earlier, present].map((set) => files.listOf(name, { ...set, holder })),
     );
@@ -181,15 +192,7 @@ export class RollbackFiles {
     const files = filesText([...new Set(affected.flatMap(({ updates }) => updates))]);
     const hosts = listNames(affected.flatMap(({ hosts }) => hosts.map(({ member }) => member)));
     const { version: main, hosts: [{ runs }] } = affected[0]! as Group & { hosts: [HostFiles] };
-    const commands = (keepsFiles: boolean) =>
-      groups.map(({ hosts, version, updates }) => {
-        const selection = groups.length === 1
-          ? settings
-          : { filterNodes: hosts.map(({ member }) => member), filterTags: {} };
-        const keeps = keepsFiles && updates.length > 0;
-        const target = keeps && word === version.version ? word : `${version.version}@${version.files}`;
-        return rollbackToCommand(settings.name, selection, target, keeps ? ["-keep-files"] : []);
-      }).join(" && ");
+    const commands = (keepsFiles: boolean) => commandsFor(groups, settings, word, keepsFiles);
     if (word === undefined && main.version === runs.at(-1)!.version) {
       const earlier = earlierVersions(history).find(({ version }) => version !== main.version);
       const command = earlier &&
@@ -209,6 +212,23 @@ export class RollbackFiles {
       : `${text}. To restore all the old files, run \`${commands(false)}\`. ` +
         `To keep the update, run: ${commands(true)}`;
   }
+}
+
+/** One command for each group. */
+function commandsFor(
+  groups: readonly Group[],
+  settings: Pick<Settings, "name"> & Selection,
+  word: string | undefined,
+  keepsFiles: boolean,
+): string {
+  return groups.map(({ hosts, version, updates }) => {
+    const selection = groups.length === 1
+      ? settings
+      : { filterNodes: hosts.map(({ member }) => member), filterTags: {} };
+    const keeps = keepsFiles && updates.length > 0;
+    const target = keeps && word === version.version ? word : `${version.version}@${version.files}`;
+    return rollbackToCommand(settings.name, selection, target, keeps ? ["-keep-files"] : []);
+  }).join(" && ");
 }
 
 function isSigned({ origins }: Candidate): boolean {

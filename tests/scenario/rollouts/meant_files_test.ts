@@ -65,6 +65,7 @@ const ENDS = [
   ["it does so even if the version was for all hosts", "v1 app=1 env=e1; join c; p2 app=p2 env=prod @c; v2 K app=2 @a,b; rb v1", "v1(1,e1) v1(1,e1) p2(p2,prod), exit 1"],
   ["a rollback spares production after a failed rollout to all hosts", "p0 app=p0 env=prod @b; v1 app=1 env=stage fail=a; v1 @a; v2 K app=2 @a; p2 K app=p2 @b; rb v1", "v1(1,stage) p2(p2,prod), exit 1"],
   ["a host that is down doesn't follow such a rollback", "v1 app=1 env=stage @a; v2 R app=2 env=e2; down b; rb; up b", "v1(1,stage) v2(2,e2), exit 0"],
+  ["a rollback spares a host that the version left out", "v1 app=1 env=e1; v2 K @a; v3 K app=3; rb v2", "v2(1,e1) v3(3,e1), exit 1"],
   ["a host that caught up rolls back to a version that it skipped", `${ZONES}; rb v2`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
   ["a new host follows a rollback to a secret that went zone by zone", `${FIRST}; v1 K env=e2 @a; v1 K env=e2 @b; v2 R K app=2; join c; rb`, "v1(1,e2) v1(1,e2) v1(1,e2), exit 0"],
   ["it also does so while it is down", `${FIRST}; v1 K env=e2 @a; v1 K env=e2 @b; v2 R K app=2; join c; down c; rb; up c`, "v1(1,e2) v1(1,e2) v1(1,e2), exit 0"],
@@ -90,6 +91,8 @@ const ENDS = [
   ["a host gets its group's secret with the next version", `${FIRST}; down b; v1 K env=e2 @a,b; up b; v2 K app=2`, "v2(2,e2) v2(2,e2), exit 0"],
   ["a host gets its group's secret without -file", `${FIRST}; down b; v1 K env=e2 @a,b; up b; v1`, "v1(1,e2) v1(1,e2), exit 0"],
   ["a new host takes the retained set", `${FIRST}; v2 R K app=2 @a,b; join c`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
+  ["a new host keeps a secret that went zone by zone", "v1 app=1 env=e1; v1 K env=e2 @a; v1 K env=e2 @b; join c; v2 K app=2", "v2(2,e2) v2(2,e2) v2(2,e2), exit 0"],
+  ["a new host takes a promotion", "v1 app=1 env=e1; v2 K app=2 @a; join c; v2 S", "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
   ["a new host takes a rollout that selects it", "v1 app=1 env=e1 @a; v1 @b", "v1(1,e1) v1(1,e1), exit 0"],
 
   ["-drop removes a file", `${FIRST}; v2 R app=2 drop=env`, "v2(2,) v2(2,), exit 0"],
@@ -144,6 +147,8 @@ const REFUSALS = [
   [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1`, /would undo a separate update of the file env on a and b/, lastCommand, "v1(1,e2) v1(1,e2), retained v1"],
   [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1`, /To restore all the old files/, quotedCommand, "v1(1,e1) v1(1,e1), retained v1"],
   [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb K`, /The last release changed only the file env/, lastCommand, "v1(1,e2) v1(1,e2), retained v1"],
+  [`${FIRST}; v2 R K app=2 fail=b; v2 K env=own @a; rb`, /To go to v1, run: serf rollback -keep-files -node=a/, lastCommand, "v1(1,own) v1(1,e1), retained v1"],
+  ["v1 app=1 env=e1; v2 K app=2; rb; v1 K env=e2; rb v2", /No live member has the files of v2/, lastCommand, "v1(1,e1) v1(1,e1), nothing retained"],
   [`${FIRST}; v2 R K app=2; v2 K env=own @b; rb v1`, /separate update of the file env on b\./, lastCommand, "v1(1,e1) v1(1,own), retained v2"],
   [`${FIRST}; v2 R K app=2; v2 K env=own @b; rb v1 K`, /separate update of the file env on b\./, quotedCommand, "v1(1,e1) v1(1,e1), retained v1"],
 ];
