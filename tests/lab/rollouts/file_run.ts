@@ -27,12 +27,15 @@ export class FileRun {
   readonly world: World;
   readonly #verdicts = new Verdicts();
   readonly #dice: Dice;
+  /** Separate, so that forgetting `-drop` doesn't change the other steps of a seed. */
+  readonly #dropDice: Dice;
   readonly #rules: FileRules;
   readonly #builds: Build[] = [];
 
   /** @param oldExecutable the program of all hosts, if it is not this one. */
   constructor(readonly seed: number, readonly oldExecutable?: Executable) {
     this.#dice = new Dice(seed, "files");
+    this.#dropDice = new Dice(seed, "drops");
     this.world = new World(drawFleet(this.#dice), seed);
     if (oldExecutable !== undefined) this.world.hosts.forEach((host) => host.installOld(oldExecutable));
     this.#rules = new FileRules(this.world, this.#builds, this.#verdicts);
@@ -75,7 +78,8 @@ export class FileRun {
     const named = flags.includes("-keep-files") ? drawn.slice(0, 1) : [...drawn, ...earlier];
     const files = new Map([["number", new TextEncoder().encode(`${number}`)], ...named]);
     for (const [name, content] of files) host.largeFiles.inputs.set(`${number}/${name}`, content);
-    const drops = !flags.includes("-keep-files") && !this.oldExecutable && (isCareful || !dice.oneIn(6));
+    const drops = !flags.includes("-keep-files") && !this.oldExecutable &&
+      (isCareful || !this.#dropDice.oneIn(6));
     const fileFlags = [
       ...files.keys().map((name) => `-file=${number}/${name}`),
       ...NAMES.filter((name) => drops && !files.has(name)).map((name) => `-drop=${name}`),

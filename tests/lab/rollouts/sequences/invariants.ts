@@ -124,9 +124,10 @@ function* catchesUpWithTakenBack({ runs, step }: Act, past: Past): Findings {
 function* passesOver(act: Act, order: Order, past: Past): Findings {
   if (!isPlainRollback(act) && !act.isPasted) return;
   for (const { host, version } of act.runs) {
-    // With -keep-files, the version stands for those that differ only in their secret.
+    // With -keep-files, the version stands for those that differ only in the separately updated files.
     const isReplaced = ({ payload, app }: Version) =>
-      order.flags.includes("-keep-files") && payload === version.payload && app === version.app;
+      order.flags.includes("-keep-files") && payload === version.payload &&
+      (app === version.app || keepsUpdatedApp(order, version, past));
     const worked = past.workedOn(host).filter(({ payload }) => isUnasked(act) || payload === act.named)
       .filter((each) => !isReplaced(each))
       .map(({ text }) => text);
@@ -247,12 +248,13 @@ function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
  * selects together with it. It may keep a code with which it has worked on that host, and a rollback may
  * restore a version that has run before.
  */
-function* runsOtherCode(act: Act, _order: Order, past: Past): Findings {
+function* runsOtherCode(act: Act, order: Order, past: Past): Findings {
   const { forward, back } = partsOf(act);
   for (const { host, version } of [...forward, ...back.filter((run) => !past.hasRun(run.version))]) {
     if (past.workedOn(host).some(({ payload, app }) => payload === version.payload && app === version.app)) {
       continue;
     }
+    if (keepsUpdatedApp(order, version, past)) continue;
     const codesSentTo = (hosts: readonly string[]) =>
       [...past.acts, act].filter((each) =>
         !isRefused(each) && each.selected.some((name) => hosts.includes(name))
@@ -263,6 +265,23 @@ function* runsOtherCode(act: Act, _order: Order, past: Past): Findings {
       yield `${host} runs ${version.text}, sent with the code ${codes}`;
     }
   }
+}
+
+/**
+ * The product doesn't know which file is the secret. If `app` has only been replaced under an unchanged payload since
+ * the restored version, that was a separate update, and `serf rollback -keep-files` keeps it.
+ */
+function keepsUpdatedApp({ kind, flags }: Order, { payload, app }: Version, { acts }: Past): boolean {
+  if (kind !== "rollback" || !flags.includes("-keep-files")) return false;
+  const since = acts.findLastIndex((act) =>
+    partsOf(act).forward.some(({ version }) => version.payload === payload)
+  );
+  const changes = acts.slice(since + 1).filter(({ step, runs }) =>
+    isOrder(step) && step.app && runs.length > 0
+  );
+  const isUpdate = ({ step, selected, before }: Act) =>
+    selected.some((host) => before.get(host)!.version?.payload === (step as Order).payload);
+  return changes.some(({ step }) => (step as Order).app === app) && changes.every(isUpdate);
 }
 
 /** 7. `-keep-files` brings no replaced secret back, and gives no host a secret that was sent only to other hosts. */

@@ -123,9 +123,17 @@ export class Past {
   }
 
   /** The number of the step that has first rolled the version out, even if no host has begun it then. */
-  rankOf({ text, payload }: Version): number {
+  rankOf({ text, payload, app }: Version): number {
     const begun = this.acts.findIndex((act) => partsOf(act).forward[0]?.version.text === text);
     if (begun >= 0) return begun;
+    // `serf rollback -keep-files` makes a version from the last one with this payload and code.
+    const isBase = (act: Act) =>
+      partsOf(act).forward.some(({ version }) => version.payload === payload && version.app === app);
+    const made = this.acts.findIndex(({ step, runs }) =>
+      step.kind === "rollback" && step.flags.includes("-keep-files") && runs[0]?.version.text === text
+    );
+    const base = made < 0 ? -1 : this.acts.slice(0, made).findLastIndex(isBase);
+    if (base >= 0) return base;
     return this.acts.findIndex(({ step }) => step.kind === "rollout" && step.payload === payload);
   }
 
