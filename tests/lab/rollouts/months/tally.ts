@@ -5,6 +5,11 @@ import type { Verdict } from "./referee.ts";
 /** A message without a command to paste must name the flag that gets the user further. */
 const NEXT_STEP = /Add -file=|with -file|all files without -keep-files/;
 
+/** A rollback must refuse to revive a secret, which the last release did. */
+export function isRequiredRefusal({ result, message, didPasteHelp }: Verdict): boolean {
+  return result === "refused" && message.includes("would undo a separate update") && didPasteHelp === true;
+}
+
 /** @param released the same month on the last release. */
 export function violationsOf(
   { seed, verdicts, unwanted, crashes }: MonthResult,
@@ -17,11 +22,9 @@ export function violationsOf(
   return [...unwanted, ...crashes, ...ofCommands].map((text) => `Month ${seed}: ${text}`);
 }
 
-function violationOf(
-  { result, message, didPasteHelp }: Verdict,
-  released: Verdict | undefined,
-): string | undefined {
-  if (result === "right") return undefined;
+function violationOf(verdict: Verdict, released: Verdict | undefined): string | undefined {
+  const { result, message, didPasteHelp } = verdict;
+  if (result === "right" || isRequiredRefusal(verdict)) return undefined;
   if (result === "wrong") return "did not do what the team wanted";
   if (released?.result === "right") return "worked in the last release";
   return didPasteHelp ?? NEXT_STEP.test(message) ? undefined : "does not say how to reach the goal";
