@@ -208,8 +208,11 @@ function conflictOf(
   if (lost.length > 0) return { base, files: lost, affected: hosts };
   const changes = hosts.map((host) => {
     const isBehind = "names" in base && host.runs.at(-1)?.version !== version;
-    const names = [...namedFiles, ...dropped, ...isBehind ? base.names : []];
-    return { host, files: unmeantFiles(host, { ...base, origins }, [{ kind: "named", names, stamp: 0 }]) };
+    const meant: Grant[] = [
+      { kind: "named", names: [...namedFiles, ...dropped, ...isBehind ? base.names : []], stamp: 0 },
+      { kind: "promoted", names: isBehind ? [...base.promoted] : [], stamp: 0 },
+    ];
+    return { host, files: unmeantFiles(host, { ...base, origins }, meant) };
   }).filter(({ files }) => files.length > 0);
   const files = [...new Set(changes.flatMap((change) => change.files))].sort();
   return files.length === 0 ? undefined : { base, files, affected: changes.map(({ host }) => host) };
@@ -239,7 +242,7 @@ function lostFiles(history: DeploymentHistory, { namedFiles, dropped = [] }: Set
 /** Reusing a payload completes its last release, for the hosts that both commands select. */
 function grantsOf(history: DeploymentHistory, base: Base | OwnSet): Grant[] {
   if (!("names" in base)) return [];
-  const { names, release } = base;
+  const { names, promoted, release } = base;
   const isForAll = isForAllHosts(history, release);
   const away = history.absent.filter((member) =>
     isForAll || [...release.targets ?? [], ...release.away ?? []].includes(member)
@@ -247,7 +250,8 @@ function grantsOf(history: DeploymentHistory, base: Base | OwnSet): Grant[] {
   const hosts = isForAll && history.selected === undefined
     ? undefined
     : hostList([...away, ...history.hosts.keys()]);
-  return [{ kind: "named", names, stamp: release.revision.stamp, ...hosts !== undefined && { hosts } }];
+  const scope = { stamp: release.revision.stamp, ...hosts !== undefined && { hosts } };
+  return [{ kind: "named", names, ...scope }, { kind: "promoted", names: promoted, ...scope }];
 }
 
 function goneText(base: Base): string {

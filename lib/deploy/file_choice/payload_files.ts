@@ -6,10 +6,13 @@ import { belongsTo, type KnownRelease } from "../model/release.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted, wasTarget } from "../rollback/history.ts";
 
-/** The set of a reused payload. For a host with another payload, the command also names the files in `names`. */
+/** The set of a reused payload. */
 export interface OwnSet extends Base {
   readonly release: KnownRelease;
+  /** The unnamed files that were sent to all targets with this payload. The command sends them again. */
   readonly names: readonly string[];
+  /** The unnamed files that only some targets were sent. The command promotes those that are code. */
+  readonly promoted: readonly string[];
 }
 
 /** How a payload's earlier releases affect a command that uses `-keep-files`. */
@@ -43,10 +46,12 @@ export function payloadFilesOf(
     ? hosts.find(([, { runs }]) => runs.some((run) => belongsTo(run, last)))
     : undefined;
   const missing = unnamedFiles(own.filter((release) => reached(release) > 0), named);
+  const names = unnamedFiles(own.filter((release) => reached(release) === hosts.length), named);
+  const promoted = missing.filter((name) => !names.includes(name));
   return {
     missing,
     missingElsewhere: unnamedFiles(own.filter((release) => reached(release) === 0), named),
-    ownSet: holder && { ...identityOf(last!), holder: holder[0], release: last!, names: missing },
+    ownSet: holder && { ...identityOf(last!), holder: holder[0], release: last!, names, promoted },
   };
 }
 

@@ -134,7 +134,7 @@ function requiredFiles(
   if (choices.every(({ host }) => host.runs.findLast(isGoodRun)?.version === version)) return [];
   const hosts = new Map(membersOf(choices).map((member) => [member, history.hosts.get(member)!]));
   const { missing, ownSet } = payloadFilesOf({ ...history, hosts }, releases, version, dropped);
-  return ownSet ? [] : missing;
+  return ownSet?.promoted ?? missing;
 }
 
 /**

@@ -68,21 +68,30 @@ export class TargetFiles {
   /** A host without files is not new if the targets have other files than the hosts of its last release were sent. */
   async #withFormer(host: HostFiles): Promise<HostFiles> {
     if (host.present !== undefined) return host;
-    const { history } = this;
-    const release = this.releases.findLast(({ files, targets, isSelection, hasSucceeded }) =>
+    const covering = this.releases.filter(({ files, targets, isSelection, hasSucceeded }) =>
       files && (targets?.includes(host.member) || isSelection === false && hasSucceeded)
     );
+    const [last, good] = [covering.at(-1), covering.findLast(({ hasSucceeded }) => hasSucceeded)];
+    const release = last && this.#isApart(last) ? last : good && this.#hasDiverged(good) ? good : undefined;
     if (release === undefined) return host;
-    const group = (release.targets ?? []).filter((each) =>
-      history.hosts.has(each) || history.away.includes(each)
-    );
-    const sets = this.hosts.flatMap(({ present }) => present ?? []);
-    const isCommon = (set: Origins) => group.every((member) => ungrantedFiles(member, set).length === 0);
-    const isAmong = isForAllHosts(history, release) ||
-      this.hosts.some(({ member, present }) => present && group.includes(member));
-    if (isAmong && (sets.length === 0 || sets.some(isCommon))) return host;
     const set = await this.describe({ ...identityOf(release), holder: "" });
     return { ...host, former: set?.origins ?? { files: [], grants: [] }, formerAt: release.revision.stamp };
+  }
+
+  /** True if the release was for none of the targets that have files. */
+  #isApart(release: KnownRelease): boolean {
+    return !isForAllHosts(this.history, release) &&
+      !this.hosts.some(({ member, present }) => present && release.targets?.includes(member));
+  }
+
+  /** True if every target with files has one that was not sent to all the remaining hosts of the release. */
+  #hasDiverged({ targets = [] }: KnownRelease): boolean {
+    const { hosts, away } = this.history;
+    const group = targets.filter((member) => hosts.has(member) || away.includes(member));
+    const sets = [...new Map(this.hosts.map(({ runs, present }) => [runs.at(-1)?.files, present])).values()]
+      .flatMap((present) => present ? this.complete(present, [present]) : []);
+    return sets.length > 0 &&
+      sets.every((set) => group.some((member) => ungrantedFiles(member, set).length > 0));
   }
 
   get #runs(): PastRun[] {

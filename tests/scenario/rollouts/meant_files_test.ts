@@ -50,6 +50,8 @@ const ENDS = [
   ["nor from a later event", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; ev v2 R; join c; ev v2`, "v2(2,own) v1(1,e1) none, exit 0"],
   ["a new host takes a canary's code from a retained event", `${FIRST}; v2 K app=2 @a; ev v2 R; join c`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
   ["a canary's secret is not retained while the others are down", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; down b; v2 S R; up b`, "v2(2,own) v1(1,e1), exit 1"],
+  ["an event doesn't let -keep-files carry over a canary's secret", `${GROUPS}; v2 app=2 env=own @a; ev v2; v2 K app=2b`, "v2(2,own) v1(1,prod), exit 1"],
+  ["a new secret finishes a promotion that failed", `${FIRST}; v2 K app=2 @a; v2 fail=a; v2 K env=e2`, "v2(2,e2) v2(2,e2), exit 0"],
   ["a failed rollout to all hosts grants nothing", `${GROUPS}; v2 app=2 env=e2 fail=a; v2 @a; v2 S`, "v2(2,e2) v1(1,prod), exit 1"],
 
   ["-retain is refused while production is down", `${GROUPS}; down b; v2 R app=2 env=stage @a; up b`, "v1(1,stage) v1(1,prod), exit 1"],

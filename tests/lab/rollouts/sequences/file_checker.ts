@@ -90,22 +90,29 @@ export class FileChecker {
   #hasReused({ order, index }: Command, sent: Version, { host, version }: Run, file: FileName): boolean {
     const own = this.#runs.get(host)!;
     if (sent[file] !== version[file] || own.at(-1)!.version.payload === sent.payload) return false;
-    if (order.flags.includes("-keep-files")) {
-      // It finishes an earlier rollout of this payload.
-      return this.#commands.some((earlier) =>
-        earlier.order.payload === sent.payload && selects(earlier, host) && hasNamed(earlier, file, version)
+    const namesNoFiles = ({ app, env, flags }: Order) =>
+      (app ?? env) === undefined && !flags.includes("-keep-files");
+    if (!namesNoFiles(order)) {
+      if (!order.flags.includes("-keep-files")) return false;
+      // It finishes an earlier rollout or promotion of this payload.
+      const earlier = this.#commands.filter((each) =>
+        each.order.payload === sent.payload && selects(each, host)
       );
+      return earlier.some((each) => hasNamed(each, file, version)) ||
+        earlier.some((each) => namesNoFiles(each.order)) && this.#isPromoted(host, sent, file);
     }
-    if (
-      (order.app ?? order.env) !== undefined || version[file] === undefined && !this.#wasDropped(sent, file)
-    ) {
-      return false;
-    }
+    if (version[file] === undefined && !this.#wasDropped(sent, file)) return false;
     if (own.some((each) => each.version.text === sent.text)) {
       return !this.#undoesUpdate(host, sent, file, index);
     }
     if (this.#isCommonReturn(host, sent, file, index)) return !this.#undoesUpdate(host, sent, file, index);
+    return this.#isPromoted(host, sent, file);
+  }
+
+  /** True if the file is code, and the host has a file that this code has replaced on a canary. */
+  #isPromoted(host: string, sent: Version, file: FileName): boolean {
     if (file === "env" && this.#isLaterSecret(sent)) return false;
+    const own = this.#runs.get(host)!;
     const replaced = [own.at(-1)!.version, workingOf(own)].map((each) => each?.[file]);
     return this.#lives.some((runs) => codeBefore(runs, sent, file).some((each) => replaced.includes(each)));
   }
