@@ -13,7 +13,7 @@ import { RegularNames } from "./regular_names.ts";
 import { ReplyBudget } from "./reply_budget.ts";
 import { RESPONSE_CODES, UNFRAGMENTED_BYTES } from "./reply_writer.ts";
 import { type Reply, Responder, type ZoneOptions } from "./responder.ts";
-import { QUERY_BYTES_MAX, TcpClients } from "./tcp_clients.ts";
+import { TcpClients } from "./tcp_clients.ts";
 import { UnknownNames } from "./unknown_names.ts";
 import { Zone } from "./zone.ts";
 import { ZoneLoader } from "./zone_loader.ts";
@@ -28,8 +28,9 @@ const CLIENT_PORT_MIN = 1_024;
 /** The maximum burst and rate of log lines that clients can cause. */
 const LINES_BURST = 5;
 const LINES_PER_SECOND = 1 / 30;
-/** The maximum number of queries that wait for the zone. Further datagrams are dropped, and their clients retry. */
-const WAITING_MAX = 1_024;
+/** Limits the queries that wait for the zone. Other datagrams are dropped, and their clients retry. */
+const WAITING_MAX = 16_384;
+const WAITING_BYTES_MAX = 512;
 
 export interface DnsOptions extends ZoneOptions {
   /** Valid networks, such as `10.0.0.0/8`. An empty list allows all. */
@@ -93,6 +94,7 @@ export class DnsServer {
     this.#queries = parts.metrics.named("counter", "agent.dns.query");
     this.#clients = new TcpClients(sockets, clock, parts.socketsMax, {
       admits: (from) => this.#admits(from),
+      isLoading: () => this.#loader.waitingCount > 0,
       loading: () =>
         this.#loader.tryLoad() ? undefined : new Promise((resolve) => this.#loader.wait(resolve)),
       answer: (request) => this.#count(this.#answer(request))?.bytes,
@@ -137,7 +139,7 @@ export class DnsServer {
   }
 
   #holdBack(from: Address, request: Uint8Array): void {
-    if (this.#loader.waitingCount >= WAITING_MAX || request.length > QUERY_BYTES_MAX) {
+    if (this.#loader.waitingCount >= WAITING_MAX || request.length > WAITING_BYTES_MAX) {
       this.counters.dropped.over_limit++;
       return;
     }

@@ -10,11 +10,13 @@ import type { ServiceSockets, StreamConnection } from "../platform/platform.ts";
 /** The time in which a client must read a reply and send the whole next query. */
 const IDLE_MS = 10_000;
 /** A longer query ends its connection. Real ones have less than 512 bytes. */
-export const QUERY_BYTES_MAX = 4_096;
+const QUERY_BYTES_MAX = 4_096;
 
 export interface TcpService {
   /** False if the host is not allowed to send queries. */
   admits(from: Address): boolean;
+  /** True while queries are waiting for {@linkcode loading}. */
+  isLoading(): boolean;
   /** @returns undefined if a query can be answered now, or else a promise for the time to ask again. */
   loading(): Promise<void> | undefined;
   /** @returns the reply, which is valid until the next call; undefined to close the connection. */
@@ -46,6 +48,8 @@ export class TcpClients {
   /** Accepts clients until {@linkcode close}. */
   async run(): Promise<void> {
     while (true) {
+      // New clients wait in the kernel's backlog, where they don't count against the limit.
+      if (this.#service.isLoading()) await this.#service.loading();
       const next = await this.#sockets.listener.accept();
       if (next === null) return;
       this.#serve(next).catch(this.#service.onFault);

@@ -8,7 +8,7 @@ import type { Zone } from "./zone.ts";
 
 /** A step takes about 15 ms. */
 const STEP_RECORDS = 5_000;
-const STEP_QUERIES = 32;
+const STEP_QUERIES = 64;
 /** The time between steps, in which the agent reads its sockets. */
 const PAUSE_MS = 1;
 

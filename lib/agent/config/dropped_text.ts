@@ -55,7 +55,10 @@ export const FINDINGS_MAX = 50;
 export function findDroppedText(json: string, lines: KeyLines = new KeyLines(json)): DroppedText[] {
   const all = findAll(json, lines);
   if (all.length <= FINDINGS_MAX) return all;
-  const shown = all.toSorted((a, b) => Number(b.isFault) - Number(a.isFault));
+  // Duplicate keys matter least.
+  const shown = [...all.slice(lines.repeated.length), ...all.slice(0, lines.repeated.length)].sort((a, b) =>
+    Number(b.isFault) - Number(a.isFault)
+  );
   const text = `${all.length} parts of this file have no effect, of which ${FINDINGS_MAX} are shown`;
   return [...shown.slice(0, FINDINGS_MAX), { line: shown[FINDINGS_MAX]!.line, text, isFault: false }];
 }

@@ -304,9 +304,21 @@ Deno.test("queries wait while a large cluster is indexed in steps, and see the c
 
 Deno.test("a limited number of queries waits for the index, and none is answered after closing", async () => {
   const world = new World(new FakeMembers().addService(4_000));
-  for (let i = 0; i < 1_030; i++) world.send("127.0.0.1");
+  for (let i = 0; i < 16_390; i++) world.send("127.0.0.1");
   equal(world.server.counters.dropped.over_limit, 6);
   world.server.close();
   await world.pass(100);
   deepEqual(world.sent, []);
+});
+
+Deno.test("TCP clients that arrive during the indexing don't use up the connection limit", async () => {
+  const world = new World(new FakeMembers().addService(4_000));
+  const query = encodeQuery("web0.node.serf", "A");
+  const connections = [];
+  for (let i = 0; i < 6; i++) {
+    connections.push(await world.connect("127.0.0.1", Uint8Array.of(0, query.length), query));
+  }
+  equal(world.server.counters.dropped.over_limit, 0);
+  await world.pass(100);
+  deepEqual(connections.map(({ replies }) => replies), Array(6).fill([1]));
 });

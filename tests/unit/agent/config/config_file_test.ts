@@ -289,9 +289,10 @@ Deno.test("readConfigPaths() stops after 50 warnings, and still refuses a secret
   const notices: string[] = [];
   const read = (rest: string) =>
     readConfigPaths(["/c"], new FakeFiles({ "/c": `{${repeated}${rest}}` }), (text) => notices.push(text));
-  read('"node_name":"a"');
+  read('"encrypt_key":""');
   equal(notices.length, 51);
-  equal(notices[50], "Warning: /c:51: 1000 parts of this file have no effect, of which 50 are shown");
+  equal(notices[0], "Warning: /c:1002: encrypt_key: is empty, so it has no effect. Set it, or remove it");
+  equal(notices[50], "Warning: /c:50: 1001 parts of this file have no effect, of which 50 are shown");
   throws(() => read('"rpc_auth":"SECRET",\n"rpc_auth":""'), { message: /1002: rpc_auth: has no effect/ });
 });
 
