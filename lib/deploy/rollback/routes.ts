@@ -36,7 +36,7 @@ export interface Routes {
   readonly concerned: ReadonlyMap<string, VersionIdentity>;
   /** The hosts that must roll back, but have no version to return to. */
   readonly stranded: readonly string[];
-  /** Those of them that would get files that are not meant for them, with that version. */
+  /** The hosts among them that would get files that are not meant for them, with that version. */
   readonly withheld: ReadonlyMap<string, VersionIdentity>;
   /** The release's targets that have lost their records. */
   readonly forgotten: readonly string[];

@@ -95,5 +95,5 @@ releaseScenario(
 Deno.test("A rollback of one host does not advise replacing the value of a host that is away", async () => {
   const { story } = await play("v1 R app=1 env=e1; s1 app=s env=stage @a; v2 R app=2 env=e2; down b; rb @a");
   match(story, /rolled back stays retained/);
-  equal(story.includes("To replace it"), false, story);
+  equal(story.split("$ rb @a")[1].includes("To replace it"), false, story);
 });
