@@ -146,5 +146,13 @@ async function deploy(one: Host, two: Host): Promise<void> {
   await one.expect(0, /^deploy +v1 +one, two /, "deployed");
 
   const device = `-file=nul=${one.directory}\\new`;
-  await one.expect(1, /Windows does not allow the file name 'nul'/, "rollout", device, "deploy", "v3");
+  await one.expect(
+    1,
+    /Windows does not allow the file name 'nul'/,
+    "rollout",
+    "-keep-files",
+    device,
+    "deploy",
+    "v3",
+  );
 }

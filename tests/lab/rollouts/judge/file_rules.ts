@@ -175,11 +175,12 @@ export class FileRules {
     const successes = world.runs.filter(({ handler, outcome, endMs }) =>
       handler.files && outcome === "ok" && endMs <= run.startMs
     );
-    // A command that selects only a new host has nothing to keep.
+    // A new host has nothing to keep if the command selects only it, or if no other agent is running.
     const builtMs = run.host.buildsMs.findLast((ms) => ms <= run.startMs)!;
     const isNewHost = !successes.some(({ host, endMs }) => host === run.host && endMs >= builtMs);
-    const hasNoBase = run.files!.size === build.files.size && build.command.values("node").length > 0 &&
-      isNewHost;
+    const isAlone = build.command.values("node").length > 0 ||
+      world.hosts.every((host) => host === run.host || !host.up.at(build.command.startMs));
+    const hasNoBase = run.files!.size === build.files.size && isAlone && isNewHost;
     expect(
       hasNoBase || successes.length === 0 || [...successes, ...this.#unprovenBases(run, build)].some(fits),
       "has kept the files of no earlier success",
