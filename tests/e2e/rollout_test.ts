@@ -227,7 +227,7 @@ testOurs(
       match(back.stderr, /^Warning: 'v2' is still retained, so new hosts will get it/m);
       equal(notes(await rollout(agent, "-retain", "deploy", "v1")), outage);
       match(
-        (await rollout(agent, "-check-timeout=1s", "deploy", "broken")).stderr,
+        (await rollout(agent, "-retain=false", "-check-timeout=1s", "deploy", "broken")).stderr,
         /run: serf rollback deploy\nWarning: 'v1' is still retained, so new hosts will get it/,
       );
     }),
