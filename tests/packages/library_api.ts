@@ -47,9 +47,9 @@ function startAgents(folder: string, network: string): RunningChild[] {
   });
 }
 
-function startOlderAgent(folder: string, host: string): RunningChild {
+function startStandardAgent(folder: string, host: string): RunningChild {
   const options = [`-bind=${host}`, `-rpc-addr=${host}:7373`, "-event-handler=query:echo=cat"];
-  return new RunningChild(THEIRS!, ["agent", "-node=older", ...options], folder);
+  return new RunningChild(THEIRS!, ["agent", "-node=standard", ...options], folder);
 }
 
 async function runProgram(
@@ -60,7 +60,7 @@ async function runProgram(
   part: string,
 ): Promise<void> {
   const agents = kind === "Client" ? startAgents(folder, network) : [];
-  agents.push(startOlderAgent(folder, `${network}.5`));
+  agents.push(startStandardAgent(folder, `${network}.5`));
   try {
     for (const agent of agents) ok(await agent.until("Log data will now stream in", LIMIT_MS), agent.stderr);
     const args = [...runtime.slice(1), "library_api.js", kind, network, `${agents[0]!.pid}`, part];
