@@ -14,8 +14,10 @@ interface Entry {
  * base/byte_text.ts. Adds nothing if the host has no program `ls`.
  */
 export function withForeignNames(directory: string, listed: readonly Entry[]): Entry[] {
-  const foreign = foreignNames(directory);
-  // Later Deno versions list non-UTF-8 names with replacement characters.
+  // Later Deno versions list non-UTF-8 names with replacement characters. Running `ls` would slow down a command.
+  const mayHaveAny = Deno.version.deno.startsWith("2.4.") ||
+    listed.some(({ name }) => name.includes("\ufffd"));
+  const foreign = mayHaveAny ? foreignNames(directory) : [];
   const replaced = foreign.map((name) => name.toWellFormed());
   return [
     ...listed.filter(({ name }) => !replaced.includes(name)),
