@@ -27,7 +27,7 @@ const LIBRARY_MODULES = [
   ...within("lib/agent", "join/ join_fault.ts contact.ts invitation.ts"),
   ...within("lib/agent/config", "address_choice.ts container_bridges.ts"),
   // Retained values
-  ...within("lib", "peers/ retained/ version.ts"),
+  ...within("lib", "peers/ retained/ deploy/model/ version.ts"),
   // The RPC client, and the schemas of its replies
   ...within("lib/rpc", "rpc_client.ts dial.ts local_login.ts named_agent.ts frame_decoder.ts headers.ts"),
   ...within("lib/rpc", "commands.ts messages.ts rpc_error.ts rpc_value.ts json_result.ts key_result.ts"),
