@@ -59,7 +59,8 @@ Deno.test({
         const [, init] = /^docker run --rm .* (serf init .*)$/m.exec(
           await readDocument("docs/containers.md"),
         )!;
-        await Deno.writeTextFile(`${configuration}/serf.json`, "{}");
+        // Unlike `docker run`, this runs `init` beside an agent. Without any option, it would not count as this directory's.
+        await Deno.writeTextFile(`${configuration}/serf.json`, '{"log_level":"info"}');
         {
           await using first = await Container.start(image, configuration);
           await first.run(init!);
