@@ -16,7 +16,7 @@ import {
 } from "../model/request.ts";
 import type { Revision } from "../../retained/revision.ts";
 import { identityOf } from "../model/version_identity.ts";
-import { checkRoutes } from "../rollback/guard.ts";
+import { checkDestinations, checkRoutes } from "../rollback/guard.ts";
 import { type DeploymentHistory, Refusal, runningReleases } from "../rollback/history.ts";
 import { routesOf } from "../rollback/routes.ts";
 import { markLastRelease, markOwnRelease, markReleasesAfter } from "../rollback/scope.ts";
@@ -145,7 +145,10 @@ async function rollbackSettings(
 ): Promise<Settings> {
   const { settings } = asked;
   const routes = routesOf(history, asked.mark);
-  checkRoutes(history, asked.mark, routes, settings.isAutomatic ?? false);
+  const { isAutomatic = false } = settings;
+  checkRoutes(history, asked.mark, routes, isAutomatic);
+  // A refusal about the files suggests commands for these destinations, so they must be safe.
+  checkDestinations(history, asked.mark, routes, [], isAutomatic);
   const { mark, files } = await (await RollbackFiles.of(leader, history)).choose(asked, routes);
   const main = mark === asked.mark ? routes.main : restoredBy(mark)!;
   const payload = await payloadOf(leader, history, main);

@@ -275,3 +275,8 @@ Deno.test("Without encryption, a leader sends no new files unless it is allowed 
     "v1(1,e1) v1(1,e1), retained v1",
   );
 });
+
+Deno.test("A rollback to a failed set is refused for that reason, even if it would also undo an update", async () => {
+  const { story } = await play("v1 app=1 env=e1; v1 K env=e2 fail=b; v2 K app=3; rb");
+  match(story, /a would go back to 'v1@\w+', which failed during its rollout/);
+});
