@@ -12,13 +12,14 @@ import { type Candidate, type HostFiles, undoneUpdates } from "../file_sets/file
 import { contentsOf } from "../file_sets/origin_finder.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { filesText, rollbackToCommand, type Selection } from "../model/advised_command.ts";
-import { type Grant, hostList, lineageOf, namesIn } from "../model/origins.ts";
+import { differingFiles, type Grant, hostList, lineageOf, namesIn } from "../model/origins.ts";
 import { restoredBy, type RollbackMark } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { distinct, identityOf, labelOf, type VersionIdentity } from "../model/version_identity.ts";
 import { earlierVersions } from "../rollback/alternatives.ts";
 import { FilesGone } from "../rollback/gone_files.ts";
 import { type DeploymentHistory, quoted } from "../rollback/history.ts";
+import { reasonsToAvoid } from "../rollback/outcomes.ts";
 import { RollbackRule } from "../rollback/rollback_rule.ts";
 import type { Routes } from "../rollback/routes.ts";
 
@@ -87,7 +88,7 @@ export class RollbackFiles {
       throw new FilesGone(first.version);
     }
     if (!settings.keepFiles || word === undefined || groups.length > 1 || isSigned(first.version)) {
-      throw new Error(this.#refusalText(asked, groups));
+      throw new Error(this.#refusalText(asked, groups, await this.#keepsBadSet(groups)));
     }
     const { set, from } = await this.#keepUpdates(settings, asked.upload!, first);
     const kept = {
@@ -103,7 +104,7 @@ export class RollbackFiles {
 
   /**
    * The separate updates that `-keep-files` would keep on the way to these versions, and the commands that do so.
-   * @returns undefined if there are none, or if a version is signed.
+   * @returns undefined if there are none, if a version is signed, or if it is marked bad with these updates.
    */
   async keptUpdates(
     { destinations }: Routes,
@@ -113,7 +114,23 @@ export class RollbackFiles {
     const groups = await this.#groups(destinations, false);
     const names = groups.flatMap(({ updates }) => updates);
     if (names.length === 0 || groups.some(({ version }) => isSigned(version))) return undefined;
+    if (await this.#keepsBadSet(groups)) return undefined;
     return { names, command: commandsFor(groups, settings, word, true) };
+  }
+
+  /** True if keeping the updates would give a group the files of a set that is marked bad for it. */
+  async #keepsBadSet(groups: readonly Group[]): Promise<boolean> {
+    const { history, releases } = this.#targets;
+    for (const { hosts, version, updates } of groups.filter(({ updates }) => updates.length > 0)) {
+      const members = hosts.map(({ member }) => member);
+      const kept = withUpdates(version.origins, hosts[0]!.working!, updates);
+      for (const set of distinct(releases.map(identityOf))) {
+        if (set.version !== version.version || reasonsToAvoid(history, set, members).length === 0) continue;
+        const bad = await this.#targets.describe({ ...set, holder: "" });
+        if (bad && differingFiles(bad.origins, { files: kept, grants: [] }).length === 0) return true;
+      }
+    }
+    return false;
   }
 
   /** @param withSamePayload true to include the updates of hosts that keep their payload. */
@@ -149,13 +166,7 @@ export class RollbackFiles {
       [earlier, present].map((set) => files.listOf(name, { ...set, holder })),
     );
     if (old === undefined || updated === undefined) throw new FilesGone(old ? present : earlier);
-    const list = {
-      ...old,
-      files: [
-        ...old.files.filter((file) => !updates.includes(file.name)),
-        ...updated.files.filter((file) => updates.includes(file.name)),
-      ],
-    };
+    const list = { ...old, files: withUpdates(old, updated, updates) };
     const { id } = await upload.finishWith(name, earlier.version, list);
     const origins = this.#targets.complete(contentsOf(list), [earlier.origins, working!]);
     return { set: { version: earlier.version, files: id, origins }, from: quoted(present) };
@@ -186,7 +197,7 @@ export class RollbackFiles {
     return { origins: main.origins, meant: [grant, { ...grant, since, hosts }] };
   }
 
-  #refusalText({ settings, word }: AskedRollback, groups: readonly Group[]): string {
+  #refusalText({ settings, word }: AskedRollback, groups: readonly Group[], keepsBadSet: boolean): string {
     const { history } = this.#targets;
     const affected = groups.filter(({ updates }) => updates.length > 0);
     const files = filesText([...new Set(affected.flatMap(({ updates }) => updates))]);
@@ -205,12 +216,14 @@ export class RollbackFiles {
     const text = `Going back to ${
       quoted({ ...main, files: "" })
     } would undo a separate update of the ${files} on ${hosts}`;
-    return affected.some(({ version }) => isSigned(version))
-      ? `${text}. A signed version can only be restored with all its files. To do that, run: ${
-        commands(false)
-      }`
-      : `${text}. To restore all the old files, run \`${commands(false)}\`. ` +
-        `To keep the update, run: ${commands(true)}`;
+    const [restore, keep] = [commands(false), commands(true)];
+    if (affected.some(({ version }) => isSigned(version))) {
+      return `${text}. A signed version can only be restored with all its files. To do that, run: ${restore}`;
+    }
+    return keepsBadSet
+      ? `${text}, but that version failed or was rolled back when it had this update. ` +
+        `To keep the update anyway, run \`${keep}\`. To restore all the old files, run: ${restore}`
+      : `${text}. To restore all the old files, run \`${restore}\`. To keep the update, run: ${keep}`;
   }
 }
 
@@ -233,4 +246,16 @@ function commandsFor(
 
 function isSigned({ origins }: Candidate): boolean {
   return namesIn(origins).includes(SIGNATURE_FILE);
+}
+
+/** The files of an earlier set, with the updated ones taken from a later set. */
+function withUpdates<File extends { readonly name: string }>(
+  earlier: { readonly files: readonly File[] },
+  later: { readonly files: readonly File[] },
+  updates: readonly string[],
+): File[] {
+  return [
+    ...earlier.files.filter(({ name }) => !updates.includes(name)),
+    ...later.files.filter(({ name }) => updates.includes(name)),
+  ];
 }

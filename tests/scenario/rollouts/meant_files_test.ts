@@ -36,6 +36,7 @@ const ENDS = [
   ["a rebuilt canary is promoted", `${FIRST}; v2 K app=2 @a; v2 K app=2b @a; v2 S R`, "v2(2b,e1) v2(2b,e1), exit 0"],
   ["a canary that dropped a file is promoted", `${FIRST}; v2 app=2 drop=env @a; v2 S R`, "v2(2,) v2(2,), exit 0"],
   ["a failed rollout is repeated without -file", `${FIRST}; v2 R K app=2 fail=a; v2 R`, "v2(2,e1) v2(2,e1), exit 0"],
+  ["an earlier canary catches up to a promotion", `${FIRST}; v2 K app=2 @b; down b; v3 K app=3 @a; v3 S R; up b`, "v3(3,e1) v3(3,e1), exit 0"],
   ["a host catches up to two promotions", `${FIRST}; down b; v2 K app=2 @a; v2 S R; v3 K app=3 @a; v3 S R; up b`, "v3(3,e1) v3(3,e1), exit 0"],
 
   ["a canary's own secret is not promoted", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
@@ -279,4 +280,21 @@ Deno.test("Without encryption, a leader sends no new files unless it is allowed 
 Deno.test("A rollback to a failed set is refused for that reason, even if it would also undo an update", async () => {
   const { story } = await play("v1 app=1 env=e1; v1 K env=e2 fail=b; v2 K app=3; rb");
   match(story, /a would go back to 'v1@\w+', which failed during its rollout/);
+});
+
+const FAILED_UPDATE = "v1 app=1 env=e1; v1 K env=e2 fail=b; v2 K app=3";
+
+for (const rollback of ["rb", "rb v1", "rb @b"]) {
+  Deno.test(`The advice of "${rollback}" doesn't rebuild a set that failed`, async () => {
+    const { story } = await play(`${FAILED_UPDATE}; ${rollback}; paste`);
+    match(story, /change these files: app, env|failed or was rolled back when it had this update/);
+    match(story, /b v1\(1,e1\); retained: nothing\s*$/);
+  });
+}
+
+Deno.test("A rollback with -keep-files warns if it rebuilds a set that failed", async () => {
+  const { story, player: { world } } = await play(`${FAILED_UPDATE}; rb @b`);
+  const command = story.match(/To keep the update anyway, run `serf (.*?)`/)[1].replaceAll("'", "");
+  const { output } = await world.run(world.hosts[0], command);
+  match(output, /'v1@\w+' failed during its rollout, and is being released again/);
 });

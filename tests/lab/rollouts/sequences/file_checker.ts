@@ -113,7 +113,9 @@ export class FileChecker {
   #isPromoted(host: string, sent: Version, file: FileName): boolean {
     if (file === "env" && this.#isLaterSecret(sent)) return false;
     const own = this.#runs.get(host)!;
-    const replaced = [own.at(-1)!.version, workingOf(own)].map((each) => each?.[file]);
+    const had = own.at(-1)!.version;
+    // An earlier canary loses nothing of its own if it gives up the code of another payload.
+    const replaced = [had[file], workingOf(own)?.[file], ...file === "app" ? codeBefore(own, had, file) : []];
     return this.#lives.some((runs) => codeBefore(runs, sent, file).some((each) => replaced.includes(each)));
   }
 
