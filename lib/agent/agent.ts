@@ -32,7 +32,7 @@ import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
 import { MemberHistory } from "../report/member_history.ts";
 import type { Services } from "../report/services.ts";
-import type { AgentReport, ReportScope } from "../report/report.ts";
+import type { AgentReport, Overview } from "../report/report.ts";
 import type { LogRing } from "./log/log_ring.ts";
 import { type AddressChoice, type Contact, contact, type Reached } from "./contact.ts";
 import { SelfJoinWarning } from "./join/self_join.ts";
@@ -336,8 +336,12 @@ export class Agent {
     return checks === undefined ? stats : { ...stats, check_tags: checks.configuredTags };
   }
 
-  report(scope?: ReportScope): Promise<AgentReport> {
-    return this.inquiries.report(scope);
+  report(member?: string): Promise<AgentReport> {
+    return this.inquiries.report(member);
+  }
+
+  overview(): Promise<Overview> {
+    return this.inquiries.overview();
   }
 
   services(name: string): Promise<Services> {

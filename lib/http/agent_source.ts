@@ -11,7 +11,7 @@ import { keyUse } from "./key_use.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
-import type { AgentReport, ReportScope } from "../report/report.ts";
+import type { AgentReport, Overview } from "../report/report.ts";
 import type { Services } from "../report/services.ts";
 import type { RpcBackend } from "../rpc/rpc_backend.ts";
 import type { SerfEvent } from "../serf/events.ts";
@@ -35,6 +35,7 @@ import type { Deployed } from "../deploy/model/inventory.ts";
 export type HttpBackend = Pick<
   RpcBackend,
   | "report"
+  | "overview"
   | "services"
   | "deployments"
   | "diagnose"
@@ -82,8 +83,12 @@ export class AgentSource implements ClusterSource {
     return this.#agent.deployments.retained;
   }
 
-  report(scope?: ReportScope): Promise<AgentReport> {
-    return this.#agent.report(scope);
+  report(member?: string): Promise<AgentReport> {
+    return this.#agent.report(member);
+  }
+
+  overview(): Promise<Overview> {
+    return this.#agent.overview();
   }
 
   services(name: string): Promise<Services> {

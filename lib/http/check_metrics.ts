@@ -1,19 +1,18 @@
 /** Prometheus metrics for the agent's health checks and deployments, and for the cluster's services. */
 import { COPY_STATES } from "../base/service_copy.ts";
-import type { AgentReport } from "../report/report.ts";
+import type { Overview } from "../report/report.ts";
 import type { ServiceCheck } from "../report/service_checks.ts";
-import { clusterServices, type FailedRuns, type Service } from "../report/services.ts";
+import { countCopies, type FailedRuns, failedRunsOf } from "../report/services.ts";
 import type { Labelled, Metrics } from "./metric_text.ts";
 
 /** The maximum number of services to export metrics for. A limit is needed because other members choose the names. */
 const SERVICES_MAX = 256;
 
 /** Builds the metrics for service copies and failed runs from gossip. Each is omitted if it has no values. */
-export function serviceMetrics(report: AgentReport): Metrics {
-  const { services, failedRuns = [] } = clusterServices(report);
+export function serviceMetrics(report: Overview): Metrics {
   return {
-    ...copyMetrics(services.slice(0, SERVICES_MAX)),
-    ...failedRunMetrics(failedRuns.slice(0, SERVICES_MAX)),
+    ...copyMetrics([...countCopies(report)].slice(0, SERVICES_MAX)),
+    ...failedRunMetrics(failedRunsOf(report.members).slice(0, SERVICES_MAX)),
   };
 }
 
@@ -23,18 +22,16 @@ function failedRunMetrics(failedRuns: readonly FailedRuns[]): Metrics {
   return values.length === 0 ? {} : { serf_retained_failed_members: [about, { by: "name", values }] };
 }
 
-function copyMetrics(services: readonly Service[]): Metrics {
-  const values = services.flatMap(({ name, copies }) =>
-    [...COPY_STATES, "down"].map((state) => {
-      return [[name.toWellFormed(), state], copies.filter((copy) => copy.state === state).length] as const;
-    })
+function copyMetrics(services: readonly [string, ReadonlyMap<string, number>][]): Metrics {
+  const values = services.flatMap(([name, counts]) =>
+    [...COPY_STATES, "down"].map((state) => [[name.toWellFormed(), state], counts.get(state) ?? 0] as const)
   );
   const about = "The number of copies of a service in the cluster, by state.";
   return services.length === 0 ? {} : { serf_service_copies: [about, { by: ["service", "state"], values }] };
 }
 
 /** The metric is omitted if nothing has been deployed on this host. */
-export function deployedMetrics({ deployed = [] }: AgentReport): Metrics {
+export function deployedMetrics({ deployed = [] }: Overview): Metrics {
   const values = deployed.map(({ name, version = "", state }) =>
     [[name.toWellFormed(), version, state], 1] as const
   );
@@ -45,7 +42,7 @@ export function deployedMetrics({ deployed = [] }: AgentReport): Metrics {
 }
 
 /** An agent without checks has none of these metrics. */
-export function checkMetrics({ serviceChecks = [], drainedAtMs }: AgentReport): Metrics {
+export function checkMetrics({ serviceChecks = [], drainedAtMs }: Overview): Metrics {
   if (serviceChecks.length === 0) return {};
   // Prometheus accepts only valid Unicode.
   const byCheck = (valueOf: (check: ServiceCheck) => number): Labelled => {

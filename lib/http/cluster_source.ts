@@ -11,7 +11,7 @@ import type { RolloutView } from "../deploy/model/progress.ts";
 import type { Deployed } from "../deploy/model/inventory.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
-import type { AgentReport, ReportScope } from "../report/report.ts";
+import type { AgentReport, Overview } from "../report/report.ts";
 import type { Services } from "../report/services.ts";
 import type { RetainedValue } from "../retained/listing.ts";
 
@@ -86,7 +86,10 @@ export interface QueryResult {
 
 /** The functions through which the HTTP server reads and changes the cluster. */
 export interface ClusterSource {
-  report(scope?: ReportScope): Promise<AgentReport>;
+  /** @param member if given, the other members may be left out. */
+  report(member?: string): Promise<AgentReport>;
+  /** A cheaper substitute for the report, if the source has one. */
+  overview?(): Promise<Overview>;
   /** @param name a service name, or "" for all services. Failure reasons are included only for a single service. */
   services(name: string): Promise<Services>;
   /** @returns why the agent is not ready, such as `The agent has not joined its cluster yet.`; "" if it is ready. */

@@ -110,7 +110,11 @@ export class HttpServer {
       keys: shared(clock, () => source.keys()),
       metrics: async () => {
         const isReady = await source.readiness() === "";
-        const text = reportMetrics(await source.report({ service: "" }), isReady, options.handlerNames?.());
+        const text = reportMetrics(
+          await (source.overview?.() ?? source.report()),
+          isReady,
+          options.handlerNames?.(),
+        );
         return text + (await options.metrics?.() ?? "");
       },
       page: () => platform.readDashboard(),

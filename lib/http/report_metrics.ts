@@ -1,6 +1,6 @@
 /** Converts an agent's status report to Prometheus metrics. */
 import { encryptionOf } from "../report/encryption.ts";
-import type { AgentReport, HandlerReport, MemberReport } from "../report/report.ts";
+import type { HandlerReport, MemberSummary, Overview } from "../report/report.ts";
 import { checkMetrics, deployedMetrics, serviceMetrics } from "./check_metrics.ts";
 import { type Labelled, metricsText } from "./metric_text.ts";
 
@@ -17,7 +17,7 @@ const STATUSES = ["alive", "leaving", "left", "failed"] as const;
  * @returns the metrics in the Prometheus text format.
  */
 export function reportMetrics(
-  report: AgentReport,
+  report: Overview,
   isReady: boolean,
   commands: readonly string[] = [],
 ): string {
@@ -93,7 +93,7 @@ export function reportMetrics(
 }
 
 /** Returns no values if the state is unknown, which happens when `serf ui` is connected to a HashiCorp agent. */
-function encryptionStates(report: AgentReport): Labelled {
+function encryptionStates(report: Overview): Labelled {
   const actual = encryptionOf(report);
   const states = actual === "unknown" ? [] : ["none", "not_enforced", "enforced"];
   return { by: "state", values: states.map((state) => [state, Number(state === actual)]) };
@@ -104,8 +104,8 @@ function encryptionStates(report: AgentReport): Labelled {
  * before the first failure. In a large cluster, up to {@linkcode MEMBERS_MAX} members with the most failures and
  * refutations do. Names that are not valid Unicode are skipped, because Prometheus rejects them.
  */
-function listedMembers(members: readonly MemberReport[]): MemberReport[] {
-  const trouble = ({ failures, refutations }: MemberReport) => failures + refutations;
+function listedMembers(members: readonly MemberSummary[]): MemberSummary[] {
+  const trouble = ({ failures, refutations }: MemberSummary) => failures + refutations;
   const isSmall = members.length <= MEMBERS_MAX;
   return members.filter((member) => (isSmall || trouble(member) > 0) && member.name.isWellFormed())
     .sort((a, b) => trouble(b) - trouble(a)).slice(0, MEMBERS_MAX);

@@ -95,7 +95,7 @@ export const ROUTES: readonly Route[] = [
     statuses: { 404: "There is no such member." },
     schema: MEMBER,
     async answer({ context, path }) {
-      const { members } = await context.source.report({ member: path["name"]! });
+      const { members } = await context.source.report(path["name"]);
       const member = members.find(({ name }) => name === path["name"]);
       if (member === undefined) throw new HttpError(404, "There is no member with this name.");
       return jsonResponse(member);

@@ -9,7 +9,9 @@ import type { AgentReport } from "./report.ts";
  */
 export type EncryptionState = "none" | "not_enforced" | "enforced" | "unknown";
 
-export function encryptionOf({ keys, encryption }: AgentReport): EncryptionState {
+export function encryptionOf(
+  { keys, encryption }: Pick<AgentReport, "keys" | "encryption">,
+): EncryptionState {
   if (keys.length === 0) return "none";
   if (encryption === undefined) return "unknown";
   return encryption.acceptsUnencrypted || encryption.sendsUnencrypted ? "not_enforced" : "enforced";

@@ -2,12 +2,15 @@
  * An agent never hears of a member that failed before it joined, because members exchange only live nodes. Such a
  * member stays out of its member list and its events, but its reports include what its peers say.
  */
-import type { AgentReport, MemberReport } from "./report.ts";
+import type { MemberSummary } from "./report.ts";
 
 /** The agent's own members, followed by those that only its peers list. */
-export function knownMembers(
-  { members, failedElsewhere }: Pick<AgentReport, "members" | "failedElsewhere">,
-): readonly MemberReport[] {
+export function knownMembers<Member extends MemberSummary>(
+  { members, failedElsewhere }: {
+    readonly members: readonly Member[];
+    readonly failedElsewhere?: readonly Member[];
+  },
+): readonly Member[] {
   if (failedElsewhere === undefined) return members;
   const own = new Set(members.map(({ name }) => name));
   return [...members, ...failedElsewhere.filter(({ name }) => !own.has(name))];

@@ -271,6 +271,13 @@ export class MemberHistory implements MemberObserver {
     return past;
   }
 
+  /** The part of {@linkcode of} that a summary has. */
+  countsOf(member: string): Pick<MemberPast, "statusAtMs" | "failures" | "returns" | "refutations"> {
+    const { statusMs, problems: { failures, returns, refutations } = NO_PROBLEMS } =
+      this.#records.get(member) ?? NO_RECORD;
+    return { statusAtMs: this.#wallMsAt(statusMs), failures, returns, refutations };
+  }
+
   /** The median of the last round-trip times to some alive members, in milliseconds; 0 if none is known. */
   get typicalRoundTripMs(): number {
     const alive = [...this.#measured].filter(({ status }) => status === "alive");

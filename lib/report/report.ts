@@ -364,10 +364,15 @@ export type Join = Of<typeof JOIN>;
 export type JoinFault = Of<typeof JOIN_FAULT>;
 export type RejoinFault = Of<typeof REJOIN_FAULT>;
 
-/** The part of the member list that a caller needs. A report can have more than that. */
-export interface ReportScope {
-  /** Only the member with this name. */
-  readonly member?: string;
-  /** Only the tag of this service, or "" for the tags of all services that have a health check. */
-  readonly service?: string;
-}
+/** What metrics and the list of services need to know about a member. It takes a fraction of the time to build. */
+export type MemberSummary =
+  & Pick<MemberReport, "name" | "address" | "status" | "statusAtMs" | "failures" | "returns" | "refutations">
+  & {
+    readonly copies?: MemberReport["copies"] | undefined;
+    readonly failedRuns?: MemberReport["failedRuns"] | undefined;
+    /** Has at least the tags of the requested services that are not among `copies`. */
+    readonly tags: MemberReport["tags"];
+  };
+
+/** A report that has only a summary of each member. */
+export type Overview = Omit<AgentReport, "members"> & { readonly members: readonly MemberSummary[] };

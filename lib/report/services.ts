@@ -3,8 +3,9 @@ import { compareBytewise } from "../base/go_text.ts";
 import { groupBy } from "../base/group_by.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { COPY_STATES, DEFAULT_WEIGHT, portsOf, type ServiceCopy } from "../base/service_copy.ts";
+import type { Writable } from "../base/writable.ts";
 import { knownMembers } from "./failed_elsewhere.ts";
-import type { AgentReport, MemberReport } from "./report.ts";
+import type { MemberSummary, Overview } from "./report.ts";
 import { AT_WORK } from "./service_checks.ts";
 import { hostOf } from "../base/human_text.ts";
 import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
@@ -53,16 +54,16 @@ export type Service = Of<typeof SERVICE>;
 export type Services = Of<typeof SERVICES>;
 export type AbsentMember = Of<typeof ABSENT_MEMBER>;
 export type FailedRuns = NonNullable<Services["failedRuns"]>[number];
-type ServiceMember = Pick<MemberReport, "name" | "address" | "status" | "tags" | "copies">;
+type ServiceMember = Pick<MemberSummary, "name" | "address" | "status" | "tags" | "copies">;
 
-type Gossip = Pick<AgentReport, "members" | "failedElsewhere" | "writtenAtMs" | "restarting">;
+type Gossip = Pick<Overview, "members" | "failedElsewhere" | "writtenAtMs" | "restarting">;
 
 /** How long a member that left is shown as absent. There is no desired copy count, so nothing is missing after that. */
 const LEAVE_MS = 600_000;
 
 /** Like {@linkcode servicesOf}, with the absent members and the failed runs. It is the input of `stateOf`. */
 export function clusterServices(gossip: Gossip, only = ""): Services {
-  const members = knownMembers(gossip);
+  const members = knownMembers<MemberSummary>(gossip);
   const found = servicesOf(members, only);
   const absent = absentMembers({ ...gossip, members }, only);
   const failedRuns = failedRunsOf(gossip.members);
@@ -79,8 +80,12 @@ export function servicesOf(all: readonly ServiceMember[], only = ""): Services {
     .sort((a, b) => compareBytewise(a.name, b.name));
   const names = only === "" ? checkedServices(members) : new Set([only]);
   const byName = new Map([...names].sort(compareBytewise).map((name) => [name, [] as ListedCopy[]]));
+  const ports = new Map<string, number | undefined>();
   for (const member of members) {
-    for (const copy of copiesOn(member, names)) byName.get(copy.service)!.push(listed(member, copy));
+    for (const copy of copiesOn(member, names)) {
+      if (!ports.has(copy.value)) ports.set(copy.value, portsOf(copy.value)[0]);
+      byName.get(copy.service)!.push(listed(member, copy, ports.get(copy.value)));
+    }
   }
   const services = Array.from(byName, ([name, copies]) => {
     return {
@@ -95,6 +100,23 @@ export function servicesOf(all: readonly ServiceMember[], only = ""): Services {
     services: services.filter(({ total }) => total > 0),
     unreported: unreported.map(({ name }) => name),
   };
+}
+
+/** Counts the copies that {@linkcode clusterServices} would list, by service and state. The services are sorted. */
+export function countCopies(gossip: Gossip): Map<string, Map<ListedCopy["state"], number>> {
+  const members = knownMembers<MemberSummary>(gossip).filter(isCounted);
+  const names = checkedServices(members);
+  const counts = new Map(
+    [...names].sort(compareBytewise).map((name) => [name, new Map<ListedCopy["state"], number>()]),
+  );
+  for (const member of members) {
+    for (const copy of copiesOn(member, names)) {
+      const states = counts.get(copy.service)!;
+      const state = stateOn(member, copy);
+      states.set(state, 1 + (states.get(state) ?? 0));
+    }
+  }
+  return counts;
 }
 
 function absentMembers({ members, writtenAtMs, restarting = [] }: Gossip, only: string): AbsentMember[] {
@@ -113,9 +135,9 @@ function absentMembers({ members, writtenAtMs, restarting = [] }: Gossip, only: 
   });
 }
 
-function failedRunsOf(members: readonly MemberReport[]): FailedRuns[] {
-  const runs = members.filter(({ status }) => status === "alive")
-    .flatMap(({ name: member, failedRuns = [] }) => failedRuns.map((name) => ({ name, member })));
+export function failedRunsOf(members: readonly MemberSummary[]): FailedRuns[] {
+  const runs = members.filter(({ status, failedRuns }) => status === "alive" && failedRuns?.length)
+    .flatMap(({ name: member, failedRuns }) => failedRuns!.map((name) => ({ name, member })));
   return Array.from(groupBy(runs, ({ name }) => name), ([name, same]) => {
     return { name, members: same.map(({ member }) => member).sort(compareBytewise) };
   }).sort((a, b) => compareBytewise(a.name, b.name));
@@ -134,7 +156,10 @@ export function checkedServices(
   return names;
 }
 
-function copiesOn({ tags, copies = [] }: ServiceMember, services: ReadonlySet<string>): ServiceCopy[] {
+function copiesOn(
+  { tags, copies = [] }: ServiceMember,
+  services: ReadonlySet<string>,
+): ServiceCopy[] {
   const found = copies.filter(({ service }) => services.has(service));
   for (const service of Object.keys(tags)) {
     if (!services.has(service) || copies.some((copy) => copy.service === service)) continue;
@@ -146,16 +171,17 @@ function copiesOn({ tags, copies = [] }: ServiceMember, services: ReadonlySet<st
   return found;
 }
 
-function listed({ name, address, status }: ServiceMember, copy: ServiceCopy): ListedCopy {
-  const { value, state, weight, isAtWork } = copy;
-  const [port] = portsOf(value);
-  return {
-    member: name,
-    address: hostOf(address),
-    value,
-    ...port !== undefined && { port },
-    state: status === "failed" ? "down" : state,
-    weight,
-    ...isAtWork && status === "alive" && { isAtWork },
-  };
+function stateOn({ status }: ServiceMember, { state }: ServiceCopy): ListedCopy["state"] {
+  return status === "failed" ? "down" : state;
+}
+
+function listed(member: ServiceMember, copy: ServiceCopy, port: number | undefined): ListedCopy {
+  const { value, weight, isAtWork } = copy;
+  const [address, state] = [hostOf(member.address), stateOn(member, copy)];
+  // Spreading the optional fields would be much slower, and this runs for every copy in the cluster.
+  const result: Writable<ListedCopy> = port === undefined
+    ? { member: member.name, address, value, state, weight }
+    : { member: member.name, address, value, port, state, weight };
+  if (isAtWork && member.status === "alive") result.isAtWork = true;
+  return result;
 }

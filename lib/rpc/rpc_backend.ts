@@ -12,7 +12,7 @@ import type { Diagnosis } from "../doctor/finding.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { Deployments } from "../deploy/deployments.ts";
 import type { Services } from "../report/services.ts";
-import type { AgentReport, ReportScope } from "../report/report.ts";
+import { type AgentReport, Overview } from "../report/report.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { KeyResult } from "../serf/keys/key_manager.ts";
 import type { ListedMember } from "../serf/members/member.ts";
@@ -79,7 +79,8 @@ export interface RpcBackend {
   /** Returns statistics, grouped by section. Unchanged section objects are reused across calls. */
   stats(): Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Returns what the agent knows about the cluster and about itself. */
-  report(scope?: ReportScope): Promise<AgentReport>;
+  report(member?: string): Promise<AgentReport>;
+  overview(): Promise<Overview>;
   /** @param name a service name, or "" for all services. */
   services(name: string): Promise<Services>;
   /**

@@ -1,5 +1,5 @@
 /** Lists the cluster's services. For a single service, also fetches the reason why each failing instance is down. */
-import type { AgentReport } from "../../report/report.ts";
+import type { Overview } from "../../report/report.ts";
 import { clusterServices, type ListedCopy, type Services } from "../../report/services.ts";
 import type { Peers } from "./peers.ts";
 
@@ -11,7 +11,7 @@ const ASKED_MAX = 32;
  * @param own this agent's report.
  * @param name the service to look up, or "" to list all services without querying other members.
  */
-export async function findServices(own: AgentReport, peers: Peers, name: string): Promise<Services> {
+export async function findServices(own: Overview, peers: Peers, name: string): Promise<Services> {
   const found = clusterServices(own, name);
   const [service] = found.services;
   if (name === "" || service === undefined) return found;

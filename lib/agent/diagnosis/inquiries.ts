@@ -4,7 +4,7 @@ import type { Diagnosis } from "../../doctor/finding.ts";
 import type { ClusterHistory } from "../../history/schema.ts";
 import type { MemberHistory } from "../../report/member_history.ts";
 import type { NextStart } from "../../report/next_start.ts";
-import type { AgentReport, ReportScope } from "../../report/report.ts";
+import type { AgentReport, Overview } from "../../report/report.ts";
 import {
   type ConfigWarning,
   MISTAKES_MAX,
@@ -110,9 +110,15 @@ export class Inquiries {
    * Returns what this agent knows about itself and the cluster, after fetching the software versions of any new
    * members. Reports are built one at a time.
    */
-  async report(scope?: ReportScope): Promise<AgentReport> {
-    await waitAtMost(this.#platform.clock, this.reporter.peers.catchUp(), REPORT_WAIT_MS);
-    return await this.#pacer.run(() => this.reporter.report(scope));
+  async report(member?: string): Promise<AgentReport> {
+    await waitAtMost(this.#platform.clock, this.reporter.peers.catchUp(true), REPORT_WAIT_MS);
+    return await this.#pacer.run(() => this.reporter.report(member));
+  }
+
+  /** Like {@linkcode report}, for metrics and services. */
+  async overview(service = "", waitMs = REPORT_WAIT_MS): Promise<Overview> {
+    await waitAtMost(this.#platform.clock, this.reporter.peers.catchUp(false), waitMs);
+    return await this.#pacer.run(() => this.reporter.overview(service));
   }
 
   /**
@@ -121,13 +127,7 @@ export class Inquiries {
    */
   async services(name: string): Promise<Services> {
     const { findServices } = await import("./find_services.ts");
-    const { reporter } = this;
-    await waitAtMost(this.#platform.clock, reporter.peers.catchUp(), SERVICES_WAIT_MS);
-    return await findServices(
-      await this.#pacer.run(() => reporter.report({ service: name })),
-      reporter.peers,
-      name,
-    );
+    return await findServices(await this.overview(name, SERVICES_WAIT_MS), this.reporter.peers, name);
   }
 
   /**

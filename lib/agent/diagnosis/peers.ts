@@ -17,6 +17,8 @@ const LINK_TESTS_MAX = 32;
 const RESULTS_MAX = 4 * LINK_TESTS_MAX;
 /** Maximum number of members queried per call to {@linkcode Peers.learnVersions}. */
 const VERSIONS_MAX = 64;
+/** The same limit for a caller that needs no versions. Any member can tell which others have failed. */
+const WITNESSES_MAX = 8;
 /** Timeout for connecting to another agent and fetching its report, excluding {@linkcode Peers.slackMs}. */
 const REPORT_MS = 1_500;
 /** The longest round-trip time that the default timeouts allow for. Each TCP request takes two round trips. */
@@ -34,7 +36,7 @@ export class Peers {
   // The latest link test for each member. Beyond RESULTS_MAX entries, the oldest is removed.
   readonly #results = new Map<string, LinkTest>();
   /** The running call of {@linkcode catchUp}. */
-  #catchingUp: Promise<unknown> | undefined = undefined;
+  #catchingUp: { readonly countMax: number; readonly done: Promise<unknown> } | undefined = undefined;
 
   constructor(serf: Serf, history: MemberHistory, clock: Clock) {
     this.failures = new PeerFailures(serf, clock);
@@ -108,17 +110,23 @@ export class Peers {
   }
 
   /** Requests the software version from members that have not been asked yet. */
-  async learnVersions(): Promise<void> {
-    const names = [...this.#history.unasked().take(VERSIONS_MAX)];
+  async learnVersions(countMax = VERSIONS_MAX): Promise<void> {
+    const names = [...this.#history.unasked().take(countMax)];
     // Mark the members as asked, so that a concurrent call does not ask them again.
     for (const name of names) this.#history.setVersion(name, "");
     await Promise.all(names.map((name) => this.askFor(name, [])));
   }
 
   /** Asks the members for what gossip does not carry: their versions, and the failed members that only they list. */
-  catchUp(): Promise<unknown> {
-    return this.#catchingUp ??= Promise.all([this.learnVersions(), this.refreshFailures()])
-      .finally(() => this.#catchingUp = undefined);
+  catchUp(needsVersions: boolean): Promise<unknown> {
+    const countMax = needsVersions ? VERSIONS_MAX : WITNESSES_MAX;
+    if (this.#catchingUp !== undefined && this.#catchingUp.countMax >= countMax) return this.#catchingUp.done;
+    const done = Promise.all([this.#catchingUp?.done ?? this.refreshFailures(), this.learnVersions(countMax)])
+      .finally(() => {
+        if (this.#catchingUp?.done === done) this.#catchingUp = undefined;
+      });
+    this.#catchingUp = { countMax, done };
+    return done;
   }
 
   /** Sends no request unless a peer has listed a member that this agent doesn't know. */

@@ -1,5 +1,4 @@
 /** Builds an agent's report, which describes what the agent knows about itself and the cluster. */
-import { ipText, joinHostPort } from "../../base/address.ts";
 import { JoinError, type JoinFailure } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Clock } from "../../base/ports.ts";
@@ -15,26 +14,25 @@ import {
   type Join,
   type JoinFault,
   type MemberReport,
+  type Overview,
   type Refusal,
   type RejoinFault,
-  type ReportScope,
   type Standstill,
   STANDSTILL_MEMORY_MS,
   STANDSTILLS_MAX,
 } from "../../report/report.ts";
-import { checkedServices } from "../../report/services.ts";
 import type { SETUP_FIELDS } from "../../report/setup_report.ts";
 import type { SlowWrite } from "../../report/slow_write.ts";
 import type { Timings } from "../../memberlist/options.ts";
 import { MEMBER_STATUS_NAMES, MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
-import { decodeTags } from "../../serf/members/tags.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { RELEASE } from "../../version.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import { joinFaultText } from "../join_fault.ts";
 import { keyFingerprint } from "./key_fingerprint.ts";
+import { summariesOf } from "./member_summaries.ts";
 import { Peers } from "./peers.ts";
 import { copyCounter } from "./copy_counter.ts";
 import { PendingWork } from "./pending_work.ts";
@@ -228,19 +226,24 @@ export class Reporter {
       });
   }
 
-  /** Creates a report about the members in `scope`. */
-  report({ member, service }: ReportScope = {}): AgentReport {
+  /** @param member the only member to report on. The default is all members. */
+  report(member?: string): AgentReport {
     const { serf } = this.#sources;
     const failedElsewhere = this.peers.failures.members;
     const members = member === undefined ? serf.members() : [serf.member(member) ?? []].flat();
-    const news = members.map(({ news }) => news);
-    const tags = service === undefined
-      ? undefined
-      : service === ""
-      ? checkedServices([...news, ...failedElsewhere])
-      : new Set([service]);
     return {
-      ...this.#reportAbout(members.map((member, i) => this.#memberReport(member, news[i], tags))),
+      ...this.#reportAbout(members.map((member) => this.#memberReport(member))),
+      ...failedElsewhere.length > 0 && { failedElsewhere },
+    };
+  }
+
+  /** @param service the service that the caller is going to list, or "" for all services. */
+  overview(service: string): Overview {
+    const { serf, history } = this.#sources;
+    const failedElsewhere = this.peers.failures.members;
+    return {
+      ...this.#reportAbout([]),
+      members: summariesOf(serf.members(), history, service, failedElsewhere),
       ...failedElsewhere.length > 0 && { failedElsewhere },
     };
   }
@@ -312,15 +315,15 @@ export class Reporter {
     return { members: broadcasts, intents: intentQueue, events: eventQueue, queries: queryQueue };
   }
 
-  #memberReport(member: MemberRecord, news = member.news, neededTags?: ReadonlySet<string>): MemberReport {
+  #memberReport(member: MemberRecord): MemberReport {
     const status = MEMBER_STATUS_NAMES[member.status];
     const reason = reasonText(status, member.reason);
-    const { copies, failedRuns = [] } = news ?? {};
+    const { copies, failedRuns = [] } = member.news ?? {};
     const report: Writable<MemberReport> = Object.assign({
       name: member.name,
-      address: joinHostPort(member.ip.length === 0 ? "" : ipText(member.ip), member.port),
+      address: member.address.toString(),
       status,
-      tags: Object.fromEntries(decodeTags(member.meta, neededTags)),
+      tags: Object.fromEntries(member.tags),
       protocol: member.versions.dCur,
     }, this.#sources.history.of(member.name));
     if (reason !== "") report.reason = reason;

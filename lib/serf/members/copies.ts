@@ -34,6 +34,8 @@ const STATES_MAX = 8;
 /** MessagePack encodes integers below this limit in a single byte. */
 const INDEX_LIMIT = 0x80;
 
+const NO_RUNS: readonly string[] = Object.freeze([]);
+
 const reader = new MsgpackReader();
 
 /**
@@ -59,6 +61,8 @@ export function decodeNews(bytes: Uint8Array, tagAt: TagLookup): ServiceNews | u
   reader.reset(bytes, 0);
   const all = bytes.length === 0 ? undefined : unlessMalformed(() => readCopies(bytes, tagAt));
   if (all === undefined) return undefined;
+  // This is the usual case, and metrics decode it for every member.
+  if (all.length <= 1 && reader.position === bytes.length) return { copies: all, failedRuns: NO_RUNS };
   const runs = reader.position < bytes.length ? unlessMalformed(() => readRuns(bytes)) ?? [] : [];
   // Remove duplicate instances. A three-byte entry can refer to a long tag value, so duplicates could turn a small
   // input into a very large result.
@@ -96,14 +100,15 @@ function encodeRuns(copies: readonly ServiceCopy[], failedRuns: readonly string[
 }
 
 function readCopies(bytes: Uint8Array, tagAt: TagLookup): ServiceCopy[] {
-  const copies: ServiceCopy[] = [];
-  for (let count = Math.floor(reader.arrayHeader() / 3); count > 0; count--) {
+  // An array that grows by `push` reserves room for 17 elements. The reader has checked the length against the input.
+  const copies = new Array<ServiceCopy>(Math.floor(reader.arrayHeader() / 3));
+  for (let i = 0; i < copies.length; i++) {
     const tag = bytes[reader.position]! < INDEX_LIMIT ? tagAt(reader.uint(INDEX_LIMIT)) : undefined;
     const service = tag?.[0] ?? reader.string();
     const value = tag !== undefined && reader.takeNil() ? tag[1] : reader.string();
     const number = reader.uint(STATES_MAX * (WEIGHT_MAX + 1) - 1);
     const state = COPY_STATES[number % STATES_MAX] ?? "unknown";
-    copies.push({ service, value, state, weight: Math.floor(number / STATES_MAX) || DEFAULT_WEIGHT });
+    copies[i] = { service, value, state, weight: Math.floor(number / STATES_MAX) || DEFAULT_WEIGHT };
   }
   return copies;
 }

@@ -120,16 +120,16 @@ function tagsEnd(meta: Uint8Array): number {
 
 /**
  * Decodes the tags, preserving their order. Never throws: if `meta` is malformed, returns the tags read so far.
- * @param needed if given, other tags may be left out. Their values take most of the time to decode.
+ * @param isNeeded if given, other tags may be left out. Their values take most of the time to decode.
  */
-export function decodeTags(meta: Uint8Array, needed?: ReadonlySet<string>): Map<string, string> {
+export function decodeTags(meta: Uint8Array, isNeeded?: (key: string) => boolean): Map<string, string> {
   const tags = new Map<string, string>();
   if (meta[0] !== TAGS_MAGIC) return tags.set("role", decodeText(meta, 0, meta.length));
   try {
     reader.reset(meta, 1);
     for (let count = reader.mapCount(); count > 0; count--) {
       const key = reader.string();
-      if (needed?.has(key) === false) reader.skipString();
+      if (isNeeded?.(key) === false) reader.skipString();
       else tags.set(key, reader.string());
     }
   } catch (error) {

@@ -1,0 +1,48 @@
+/**
+ * Summarizes all members for metrics and the list of services. In a large cluster, the garbage collector takes most of
+ * the time, so the summaries share every object that they can.
+ */
+import type { MemberHistory } from "../../report/member_history.ts";
+import type { MemberSummary } from "../../report/report.ts";
+import { checkedServices } from "../../report/services.ts";
+import { MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
+import type { MemberRecord } from "../../serf/members/member_table.ts";
+import { decodeTags } from "../../serf/members/tags.ts";
+
+const NO_TAGS = Object.freeze({});
+
+/**
+ * @param service the service whose tag is needed, or "" for all services that have a health check.
+ * @param others members that only this agent's peers list. Their health checks count too.
+ */
+export function summariesOf(
+  members: readonly MemberRecord[],
+  history: MemberHistory,
+  service: string,
+  others: readonly MemberSummary[],
+): MemberSummary[] {
+  const summaries = members.map(({ name, address, status, news }) => {
+    const { statusAtMs, failures, returns, refutations } = history.countsOf(name);
+    return {
+      name,
+      address: address.toString(),
+      status: MEMBER_STATUS_NAMES[status],
+      statusAtMs,
+      failures,
+      returns,
+      refutations,
+      copies: news?.copies,
+      failedRuns: news?.failedRuns,
+      tags: NO_TAGS,
+    };
+  });
+  const services = service === "" ? checkedServices([...summaries, ...others]) : new Set([service]);
+  summaries.forEach((summary, i) => {
+    const isNeeded = (key: string) =>
+      services.has(key) && !summary.copies?.some((copy) => copy.service === key);
+    if (!services.values().some(isNeeded)) return;
+    const tags = decodeTags(members[i]!.meta, isNeeded);
+    if (tags.size > 0) summary.tags = Object.fromEntries(tags);
+  });
+  return summaries;
+}
