@@ -32,10 +32,12 @@ export interface ServiceNews {
 
 /** Not a comma, because commas separate the tags in a list. */
 const PORT_SEPARATOR = ";";
+const PORTS = /^[1-9]\d*(?:;[1-9]\d*)*$/;
 
 /** The ports in the value of a tag, such as `8080` or `5001;5002`. None for any other value. */
 export function portsOf(value: string): number[] {
-  const ports = value.split(PORT_SEPARATOR).map((text) => /^[1-9]\d*$/.test(text) ? Number(text) : Infinity);
+  if (!PORTS.test(value)) return [];
+  const ports = value.split(PORT_SEPARATOR).map(Number);
   if (ports.some((port) => port > 65_535)) return [];
   return ports.length === 1 ? ports : [...new Set(ports)];
 }

@@ -20,6 +20,7 @@ import { isV4Mapped } from "../base/address.ts";
 import { encodeText } from "../base/byte_text.ts";
 import { DEFAULT_WEIGHT, portsOf } from "../base/service_copy.ts";
 import type { MemberRecord } from "../serf/members/member_table.ts";
+import { decodeTags, readCopies } from "../serf/members/tags.ts";
 import { LABEL_BYTES_MAX, lowerCase, NAME_CHARS_MAX, RecordType } from "./query.ts";
 
 /** The names that exist even if no member is below them. */
@@ -50,14 +51,16 @@ export interface Host {
   readonly values: readonly string[];
 }
 
+/** A record without its name. All names of a member's address share one, which saves much memory. */
 export interface ZoneRecord {
-  readonly name: string;
   readonly type: typeof RecordType["A" | "AAAA" | "SRV"];
   readonly host: Host;
   /** 0 unless the type is SRV. */
   readonly port: number;
   readonly weight: number;
 }
+
+export type NamedRecord = readonly [name: string, record: ZoneRecord];
 
 /**
  * One interpretation of a queried name: the stored names for its address and SRV records, and the tag values that the
@@ -69,36 +72,51 @@ export interface Reading {
   readonly values: readonly string[];
 }
 
-/** All records for a member, plus those for its failing copies. Skips names that are too long or have an empty label. */
-export function recordsOf(member: MemberRecord): { live: ZoneRecord[]; failing: ZoneRecord[] } {
-  const { name, ip: announced, tags, copies = [] } = member;
+/**
+ * All records for a member, plus the records for its failing copies. Skips names that are too long or have an empty
+ * label.
+ */
+export function recordsOf(
+  { name, ip: announced, meta }: Pick<MemberRecord, "name" | "ip" | "meta">,
+): { live: NamedRecord[]; failing: NamedRecord[] } {
+  const tags = decodeTags(meta);
+  const copies = readCopies(meta) ?? [];
   const ip = isV4Mapped(announced) ? announced.subarray(12) : announced;
   const nodeName = `${labelsOf(name)}.node`;
   const hostName = HOST_NAME.test(nodeName) ? nodeName : undefined;
   const addressName = `${Array.from(ip, (byte) => byte.toString(16).padStart(2, "0")).join("")}.addr`;
-  const host = { member: name, ip, hostName, addressName, values: Array.from(tags.values(), labelsOf) };
+  const values = [...tags.values()].map(labelsOf);
+  const host = { member: name, ip, hostName, addressName, values };
   const type = ip.length === 4 ? RecordType.A : RecordType.AAAA;
-  const address = (name: string): ZoneRecord => ({ name, type, host, port: 0, weight: DEFAULT_WEIGHT });
-  const service = (key: string, value: string): ZoneRecord[] => [
-    address(`${labelsOf(key)}.service`),
-    ...portsOf(value).map((port) => {
+  const address: ZoneRecord = { type, host, port: 0, weight: DEFAULT_WEIGHT };
+  const add = (records: NamedRecord[], name: string, record: ZoneRecord) => {
+    if (name.length <= NAME_CHARS_MAX && VALID_NAME.test(name)) records.push([name, record]);
+  };
+  const addService = (records: NamedRecord[], key: string, value: string) => {
+    const label = labelsOf(key);
+    add(records, `${label}.service`, address);
+    for (const port of portsOf(value)) {
       const copy = copies.find((copy) => copy.service === key && copy.value === `${port}`);
-      return {
-        name: `_${labelsOf(key)}._tcp`,
+      add(records, `_${label}._tcp`, {
         type: RecordType.SRV,
         host,
         port,
         weight: copy?.weight ?? DEFAULT_WEIGHT,
-      };
-    }),
-  ];
-  const live = [address(nodeName), address(addressName)];
+      });
+    }
+  };
+  const [live, failing]: [NamedRecord[], NamedRecord[]] = [[], []];
+  add(live, nodeName, address);
+  add(live, addressName, address);
+  let index = 0;
   for (const [key, value] of tags) {
-    live.push(...service(key, value), address(`${labelsOf(value)}.${labelsOf(key)}.tag`));
+    addService(live, key, value);
+    add(live, `${values[index++]}.${labelsOf(key)}.tag`, address);
   }
-  const failing = copies.flatMap((copy) => copy.state === "failing" ? service(copy.service, copy.value) : []);
-  const isValid = ({ name }: ZoneRecord) => name.length <= NAME_CHARS_MAX && VALID_NAME.test(name);
-  return { live: live.filter(isValid), failing: failing.filter(isValid) };
+  for (const { state, service, value } of copies) {
+    if (state === "failing") addService(failing, service, value);
+  }
+  return { live, failing };
 }
 
 /**
@@ -126,15 +144,6 @@ export function* readingsOf(name: string): Generator<Reading> {
 /** Expands the short form: `shop.role` is `shop.role.tag`. */
 export function expand(name: string): string {
   return name === "role" || name.endsWith(".role") ? `${name}.tag` : name;
-}
-
-/** A name and all names above it: `a.b.tag`, `b.tag` and `tag`. */
-export function* withAncestors(name: string): Generator<string> {
-  let at = 0;
-  do {
-    yield name.slice(at);
-    at = name.indexOf(".", at) + 1;
-  } while (at > 0);
 }
 
 function labelsOf(text: string): string {

@@ -1,6 +1,6 @@
 /** Indexes DNS records by name and type. */
 import { DEFAULT_WEIGHT } from "../base/service_copy.ts";
-import { withAncestors, type ZoneRecord } from "./names.ts";
+import { NamedRecord, type ZoneRecord } from "./names.ts";
 import { RecordType } from "./query.ts";
 
 export class RecordIndex {
@@ -8,20 +8,23 @@ export class RecordIndex {
   readonly #records = new Map<number, Map<string, ZoneRecord[]>>(
     [RecordType.A, RecordType.AAAA, RecordType.SRV].map((type) => [type, new Map()]),
   );
-  /** For each name that exists: the number of records at it and below it. */
-  readonly #names = new Map<string, number>();
+  /** For each name that has others below it: the number of its descendants' record lists. */
+  readonly #ancestors = new Map<string, number>();
   /** For each name: the number of its records with a non-default weight. */
   readonly #weighted = new Map<string, number>();
   #recordCount = 0;
 
   /** The number of records and names. */
   get size(): number {
-    return this.#recordCount + this.#names.size;
+    return this.#records.values().reduce(
+      (sum, { size }) => sum + size,
+      this.#recordCount + this.#ancestors.size,
+    );
   }
 
   /** True if the name has records, or names below it (RFC 8020). */
   has(name: string): boolean {
-    return this.#names.has(name);
+    return this.#ancestors.has(name) || this.#records.values().some((byName) => byName.has(name));
   }
 
   isWeighted(name: string): boolean {
@@ -33,31 +36,49 @@ export class RecordIndex {
     return this.#records.get(type)?.get(name) ?? [];
   }
 
-  add(record: ZoneRecord): void {
+  add([name, record]: NamedRecord): void {
     const byName = this.#records.get(record.type)!;
-    const records = byName.get(record.name);
-    if (records === undefined) byName.set(record.name, [record]);
-    else records.push(record);
-    this.#tally(record, 1);
+    const records = byName.get(name);
+    if (records === undefined) {
+      byName.set(name, [record]);
+      this.#tallyAncestors(name, 1);
+    } else records.push(record);
+    this.#tally(name, record, 1);
   }
 
-  /** Goes through the records of a name only once, however many ports a member has. */
-  remove(records: readonly ZoneRecord[]): void {
-    for (const same of Map.groupBy(records, ({ type, name }) => `${type} ${name}`).values()) {
-      const { type, name } = same[0]!;
-      const byName = this.#records.get(type)!;
-      const removed = new Set(same);
-      const rest = byName.get(name)!.filter((record) => !removed.has(record));
-      if (rest.length === 0) byName.delete(name);
-      else byName.set(name, rest);
+  /**
+   * Removes all records of some members. Goes through the records of a name only once, however many members it loses.
+   * @param records equal to the ones that were added for these members.
+   */
+  remove(records: readonly NamedRecord[]): void {
+    const members = new Set(records.map(([, { host }]) => host.member));
+    const filtered = new Set<readonly ZoneRecord[]>();
+    for (const [name, record] of records) {
+      this.#tally(name, record, -1);
+      const byName = this.#records.get(record.type)!;
+      const all = byName.get(name);
+      if (all === undefined || filtered.has(all)) continue;
+      const rest = all.filter(({ host }) => !members.has(host.member));
+      if (rest.length === 0) {
+        byName.delete(name);
+        this.#tallyAncestors(name, -1);
+      } else {
+        byName.set(name, rest);
+        filtered.add(rest);
+      }
     }
-    for (const record of records) this.#tally(record, -1);
   }
 
-  #tally({ name, weight }: ZoneRecord, change: 1 | -1): void {
+  #tally(name: string, { weight }: ZoneRecord, change: 1 | -1): void {
     this.#recordCount += change;
-    for (const each of withAncestors(name)) count(this.#names, each, change);
     if (weight !== DEFAULT_WEIGHT) count(this.#weighted, name, change);
+  }
+
+  /** The ancestors of `a.b.tag` are `b.tag` and `tag`. */
+  #tallyAncestors(name: string, change: 1 | -1): void {
+    for (let at = name.indexOf(".") + 1; at > 0; at = name.indexOf(".", at) + 1) {
+      count(this.#ancestors, name.slice(at), change);
+    }
   }
 }
 

@@ -5,6 +5,7 @@
 import type { Random } from "../base/ports.ts";
 import { NodeStatus } from "../memberlist/state/node_state.ts";
 import { MemberStatus } from "../serf/members/member.ts";
+import type { MemberRecord } from "../serf/members/member_table.ts";
 import type { Serf } from "../serf/serf.ts";
 import { BRANCHES, type Host, readingsOf, recordsOf, type ZoneRecord } from "./names.ts";
 import { RecordType } from "./query.ts";
@@ -31,8 +32,8 @@ export class Zone {
   readonly #serf: Serf;
   readonly #random: Random;
   readonly #entriesMax: number;
-  /** The records of each live member, and the revision of the member from which they were made. */
-  readonly #members = new Map<string, { readonly revision: number } & ReturnType<typeof recordsOf>>();
+  /** Each live member as it was when it was indexed. Keeping its records instead would double the memory. */
+  readonly #members = new Map<string, Pick<MemberRecord, "name" | "ip" | "meta" | "revision">>();
   readonly #live = new RecordIndex();
   readonly #failing = new RecordIndex();
   #revision = -1;
@@ -55,12 +56,13 @@ export class Zone {
     if (this.#revision === serf.membersRevision) return true;
     let budget = recordsMax;
     const outdated: ReturnType<typeof recordsOf>[] = [];
-    for (const [name, { revision, live, failing }] of this.#members) {
+    for (const [name, indexed] of this.#members) {
       if (budget <= 0) break;
-      if (serf.member(name)?.revision === revision) continue;
+      if (serf.member(name)?.revision === indexed.revision) continue;
       this.#members.delete(name);
-      outdated.push({ live, failing });
-      budget -= live.length + failing.length;
+      const records = recordsOf(indexed);
+      outdated.push(records);
+      budget -= records.live.length + records.failing.length;
     }
     this.#live.remove(outdated.flatMap(({ live }) => live));
     this.#failing.remove(outdated.flatMap(({ failing }) => failing));
@@ -73,7 +75,8 @@ export class Zone {
         continue;
       }
       const records = recordsOf(member);
-      this.#members.set(member.name, { revision: member.revision, ...records });
+      const { name, ip, meta, revision } = member;
+      this.#members.set(name, { name, ip, meta, revision });
       for (const record of records.live) this.#live.add(record);
       for (const record of records.failing) this.#failing.add(record);
       budget -= records.live.length + records.failing.length;

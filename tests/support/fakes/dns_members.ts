@@ -3,6 +3,7 @@ import { parseIp } from "../../../lib/base/address.ts";
 import type { ServiceCopy } from "../../../lib/base/service_copy.ts";
 import { NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import { type ListedMember, MemberStatus } from "../../../lib/serf/members/member.ts";
+import { encodeMeta } from "../../../lib/serf/members/tags.ts";
 import type { Serf } from "../../../lib/serf/serf.ts";
 import { fakeMember } from "./rpc_backend.ts";
 
@@ -24,9 +25,8 @@ export class FakeMembers {
   ): this {
     this.#byName.set(name, {
       ...fakeMember(name),
-      ...{ copies },
+      ...{ meta: encodeMeta(new Map(Object.entries(tags)), 5, copies) },
       ip: typeof ip === "string" ? parseIp(ip)! : ip,
-      tags: new Map(Object.entries(tags)),
       status: MemberStatus[status],
       revision: ++this.membersRevision,
     });
