@@ -72,7 +72,11 @@ export class TargetFiles {
       files && (targets?.includes(host.member) || isSelection === false && hasSucceeded)
     );
     const [last, good] = [covering.at(-1), covering.findLast(({ hasSucceeded }) => hasSucceeded)];
-    const release = last && this.#isApart(last) ? last : good && this.#hasDiverged(good) ? good : undefined;
+    const release = last && this.#isApart(last)
+      ? last
+      : good && this.#hasDiverged(good, host.member)
+      ? good
+      : undefined;
     if (release === undefined) return host;
     const set = await this.describe({ ...identityOf(release), holder: "" });
     return { ...host, former: set?.origins ?? { files: [], grants: [] }, formerAt: release.revision.stamp };
@@ -85,9 +89,11 @@ export class TargetFiles {
   }
 
   /** True if every target with files has one that was not sent to all the remaining hosts of the release. */
-  #hasDiverged({ targets = [] }: KnownRelease): boolean {
+  #hasDiverged({ targets = [] }: KnownRelease, rebuilt: string): boolean {
     const { hosts, away } = this.history;
     const group = targets.filter((member) => hosts.has(member) || away.includes(member));
+    // The release does not list a host that was down at the time.
+    if (this.releases.some(({ targets }) => targets?.includes(rebuilt))) group.push(rebuilt);
     const sets = [...new Map(this.hosts.map(({ runs, present }) => [runs.at(-1)?.files, present])).values()]
       .flatMap((present) => present ? this.complete(present, [present]) : []);
     return sets.length > 0 &&

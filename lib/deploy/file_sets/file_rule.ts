@@ -140,13 +140,16 @@ function withheldFiles(member: string, origins: Origins): string[] {
 }
 
 /** The files that were updated separately since an earlier version, and that going back to it would change again. */
-export function undoneUpdates({ runs, working }: HostFiles, earlier: Candidate): string[] {
+export function undoneUpdates({ runs, present, working }: HostFiles, earlier: Candidate): string[] {
   if (working === undefined) return [];
+  // A rollback whose run failed has undone its updates all the same.
+  const isTakenBack = runs.findLast(({ state }) => state === "ok")?.isTakenBack;
+  const remaining = differingFiles(isTakenBack && present || working, earlier.origins);
   const run = runs.findLast(({ files }) => files === earlier.files);
   const since = run ? stampOf(run) : Math.max(0, ...earlier.origins.files.map(({ codeAt }) => codeAt));
   return differingFiles(working, earlier.origins).filter((name) => {
     const { codeAt, updatedAt = 0 } = lineageOf(working, name);
-    return name !== SIGNATURE_FILE && updatedAt > since && codeAt <= since;
+    return name !== SIGNATURE_FILE && remaining.includes(name) && updatedAt > since && codeAt <= since;
   });
 }
 

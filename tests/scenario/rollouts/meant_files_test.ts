@@ -24,6 +24,8 @@ const ENDS = [
   ["a rebuilt host gets its group's set", `v1 app=1 env=prod @b,c; v1 app=1 env=stage @a; lose b; v1 @b`, "v1(1,stage) v1(1,prod) v1(1,prod), exit 0"],
   ["a rebuilt host gets no other group's set", `${GROUPS}; lose b; v1 @b`, "v1(1,stage) none, exit 1"],
   ["a rebuilt host keeps no other group's secret", `${GROUPS}; lose b; v2 K app=2`, "v1(1,stage) none, exit 1"],
+  ["nor does one that was down during the last release for all hosts", `v1 app=1 env=e1; down b; v2 K env=e2; up b; lose b; v2 K env=own @a; v3 K app=3`, "v2(1,own) none, exit 1"],
+  ["a failed rollback of an update doesn't block the next rollback", `${FIRST}; v2 K @a; v2 K env=e2 @a; rb fail=a; rb v1`, "v1(1,e1) v1(1,e1), exit 0"],
   ["an event gives a rebuilt host no other group's set", `${GROUPS}; lose b; ev v1`, "v1(1,stage) none, exit 0"],
 
   ["a canary is promoted", `${FIRST}; v2 K app=2 @a; v2 S R`, "v2(2,e1) v2(2,e1), exit 0"],

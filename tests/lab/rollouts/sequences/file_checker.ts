@@ -157,7 +157,7 @@ export class FileChecker {
     if (own.some((each) => isEarlier(each.version))) return true;
     const wasSent = this.#commands.some((each) =>
       (each.hasRetained || selects(each, host) && each.act.exitCode !== 1) && each.index < index &&
-      each.forward.some(isEarlier)
+      each.forward.some((sent) => sent[file] === restored[file])
     );
     const present = own.at(-1)!.version[file];
     const isShared =

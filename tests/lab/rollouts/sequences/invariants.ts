@@ -134,7 +134,7 @@ function* passesOver(act: Act, order: Order, past: Past): Findings {
     const isOut = (text: string) =>
       text === past.lastChange(act.selected)?.version.text || text === act.before.get(host)!.version?.text ||
       (isPlainRollback(act) ? [host] : act.selected).some((each) => isWrongFor(text, each, past)) ||
-      !isPlainRollback(act) && isDoubtful(text, act, past);
+      !isPlainRollback(act) && (isDoubtful(text, act, past) || isDeleted(text, act, past));
     const isEarlier = (text: string) =>
       past.rankOf(past.versions.find((each) => each.text === text)!) < past.rankOf(version);
     // It can also get a newer version that has not worked here yet.
@@ -168,14 +168,15 @@ function* movesBystander(act: Act, _order: Order, past: Past): Findings {
 
 /**
  * True if the user was told that the last change is already undone, and then chose to leave the version that all
- * selected hosts have. Invariants 1 and 2 judge where they go.
+ * selected live hosts had then. Invariants 1 and 2 judge where they go.
  */
-function goesFurtherBack({ isPasted, before, selected }: Act, past: Past): boolean {
+function goesFurtherBack({ isPasted, selected }: Act, past: Past): boolean {
   const asked = past.acts.findLast(({ step }) => isOrder(step));
-  const versions = liveHosts(before).flatMap(([host, { version }]) =>
+  if (!isPasted || asked === undefined) return false;
+  const versions = liveHosts(asked.after).flatMap(([host, { version }]) =>
     selected.includes(host) && version?.text || []
   );
-  return isPasted && isPlainRollback(asked!) && asked!.exitCode !== 1 && asked!.runs.length === 0 &&
+  return isPlainRollback(asked) && asked.exitCode !== 1 && asked.runs.length === 0 &&
     past.lastChange(selected)?.isUndone === true && new Set(versions).size === 1;
 }
 
@@ -276,8 +277,14 @@ function keepsUpdatedApp({ kind, flags }: Order, { payload, app }: Version, { ac
   const since = acts.findLastIndex((act) =>
     partsOf(act).forward.some(({ version }) => version.payload === payload)
   );
+  const updated = acts.findLast(({ step, runs }) => isOrder(step) && step.app === app && runs.length > 0);
+  // A change counts only if the update was built on it, or it is still on a host.
+  const hasLasted = (code: string) =>
+    [updated?.before ?? [], acts.at(-1)!.after].some((hosts) =>
+      [...hosts].some(([, { version }]) => version?.app === code)
+    );
   const changes = acts.slice(since + 1).filter(({ step, runs }) =>
-    isOrder(step) && step.app && runs.length > 0
+    isOrder(step) && step.app && runs.length > 0 && (step.app === app || hasLasted(step.app))
   );
   const isUpdate = ({ step, selected, before }: Act) =>
     selected.some((host) => before.get(host)!.version?.payload === (step as Order).payload);
@@ -434,6 +441,13 @@ function isDoubtful(text: string, { before, selected }: Act, past: Past): boolea
     past.succeeded.has(text, host) || past.workedOn(host).some((each) => each.text === text);
   return having.length > 0 && having.every(([, { isWorking }]) => !isWorking) ||
     !selected.every(hasWorked);
+}
+
+/** True if every live host that has run the version has since run as many other file sets as it keeps. */
+function isDeleted(text: string, { before }: Act, past: Past): boolean {
+  return liveHosts(before).every(([host]) =>
+    !past.workedOn(host).some((each) => each.text === text) || past.fileSetsAfter(text, host) >= KEPT_SETS
+  );
 }
 
 /** What the host had before this rollout, and before each of its canaries. */

@@ -132,7 +132,7 @@ export class Past {
     const made = this.acts.findIndex(({ step, runs }) =>
       step.kind === "rollback" && step.flags.includes("-keep-files") && runs[0]?.version.text === text
     );
-    const base = made < 0 ? -1 : this.acts.slice(0, made).findLastIndex(isBase);
+    const base = this.acts.slice(0, made < 0 ? undefined : made).findLastIndex(isBase);
     if (base >= 0) return base;
     return this.acts.findIndex(({ step }) => step.kind === "rollout" && step.payload === payload);
   }
