@@ -21,7 +21,7 @@ import {
   type DataContext,
   linkPersistedPaths,
   notesOnWrittenFiles,
-  requireNoDatabase,
+  requireNoDataLeftBehind,
   rescueWrittenFiles,
 } from "./version_data.ts";
 import { readProcfile, readVariables, writeScripts } from "./version_scripts.ts";
@@ -54,7 +54,7 @@ export async function prepare(context: StepContext): Promise<void> {
   const known = versions.find(deployment.digest);
   const path = known?.path ?? versions.nextPath();
   const replaced = replacedBy(path, versions);
-  if (replaced !== undefined && !isUrgent(deployment)) await requireNoDatabase(replaced, context);
+  if (replaced !== undefined && !isUrgent(deployment)) await requireNoDataLeftBehind(replaced, context);
   for (const surplus of versions.surplus(path)) await removeTree(surplus, context);
   if (known === undefined) await receiveArchive(path, deployment.archiveBytes, context);
   const work = { ...context, signal: caller.watch() };

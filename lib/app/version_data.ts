@@ -9,7 +9,7 @@ import { rescueFiles } from "./rescue.ts";
 import { outputOf } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
 import { labelOf, type Versions } from "./versions.ts";
-import { databasesAmong, writtenFiles } from "./written_files.ts";
+import { databasesAmong, type WrittenFile, writtenFiles } from "./written_files.ts";
 
 export interface DataContext {
   readonly app: string;
@@ -25,11 +25,30 @@ const DATABASES_MAX = 4;
 /** How many files a host's result names. */
 const NOTED_MAX = 3;
 
-/** @throws {AppError} if the running version has a database that the next version would not see. */
-export async function requireNoDatabase(running: string, context: DataContext): Promise<void> {
-  const { app, caller, disposable, platform } = context;
-  const files = await writtenFiles(running, disposable, platform);
-  const databases = databasesAmong(files, running);
+/** @throws {AppError} if the running version has a database or a persisted file that the next version would not see. */
+export async function requireNoDataLeftBehind(running: string, context: DataContext): Promise<void> {
+  const files = await writtenFiles(running, context.disposable, context.platform);
+  requireLinks(running, files, context);
+  requireNoDatabase(databasesAmong(files, running), context);
+}
+
+/** An application that saves a file by renaming a new one over it replaces the link to `DATA_DIR`. */
+function requireLinks(running: string, files: readonly WrittenFile[], context: DataContext): void {
+  const { app, caller, versions: { dataDirectory } } = context;
+  const paths = unlinkedPaths(running, dataDirectory)
+    .filter((path) => files.some((file) => isCoveredBy(file.path, path)));
+  if (paths.length === 0) return;
+  caller.say(`To keep the newer data, move the outdated copy out of ${dataDirectory}, and run this as root:`);
+  caller.say(`  serf app persist ${app} ${paths.map(pathWord).join(" ")}`);
+  caller.say("To keep it from happening again, persist the parent directory, or write to DATA_DIR directly.");
+  throw new AppError(
+    `The next version would read an outdated copy of ${
+      printableLine(paths[0]!)
+    }, because it is no longer a link to DATA_DIR. Use 'serf app persist' again on this host`,
+  );
+}
+
+function requireNoDatabase(databases: readonly string[], { app, caller }: DataContext): void {
   if (databases.length === 0) return;
   const words = databases.slice(0, DATABASES_MAX).map(pathWord);
   caller.say("To move the data to DATA_DIR and link it into every version, run this as root on this host:");

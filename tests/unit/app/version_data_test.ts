@@ -1,4 +1,5 @@
 /** What happens to the files that an application writes into its own directory. */
+import { prepare } from "../../../lib/app/deploy_steps.ts";
 import { persistScripts } from "../../../lib/app/persisted_paths.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { testHost } from "./step_host.ts";
@@ -166,4 +167,23 @@ testHost("a version's own link into DATA_DIR does not make a persisted file disa
   await host.deploy(await host.pack("v2", { edit: `ln -s ${host.root}/data/storage .` }));
   equal(await inApp(host, "tail -c 3 storage/a.db"), "new");
   ok(Deno.lstatSync(`${host.root}/data/storage/a.db`).isFile);
+});
+
+testHost("a rollout does not go back to the outdated copy of a persisted file", async (host) => {
+  const [v1, v2] = [await host.pack("v1"), await host.pack("v2")];
+  await host.deploy(v1);
+  await inApp(host, "echo old >db.json");
+  equal(await persist(host, "db.json"), "");
+  await inApp(host, "echo new >saved && mv saved db.json");
+  const output = await host.refusal(v2);
+  match(output, /^ {2}serf app persist shop db\.json$/m);
+  match(output, /outdated copy of db\.json, .* on this host\n$/);
+  await host.deploy(v1);
+  ok((await host.call(prepare, v2, "rollback")).isOk);
+
+  await host.sh("mv data/db.json data/db.json.old");
+  equal(await persist(host, "db.json"), "");
+  await inApp(host, "echo other >db.json.backup");
+  await host.deploy(v2);
+  equal(await inApp(host, "cat db.json"), "new");
 });
