@@ -77,7 +77,7 @@ export interface MemberOptions extends CallOptions {
   readonly encryptKey?: string | readonly string[] | undefined;
   /**
    * The path of a file where the member saves its peers, so that it can rejoin them after a restart. The file must not
-   * be shared with another member or program. A member that reaches none of these peers gives up after 24 hours.
+   * be shared with another member or program. A member keeps trying these peers for as long as it is alone.
    */
   readonly snapshot?: string | undefined;
   /** Tunes failure detection for a local network, a wide area network, or a single host. @default {"lan"} */

@@ -124,8 +124,8 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
   startJoin:
     "The agent also [retries these addresses](reference/joining.md#whom-an-agent-contacts) when it has no live peers.",
   retryJoin:
-    "The agent [keeps using these addresses](reference/joining.md#whom-an-agent-contacts) after it has joined, even if the " +
-    "member at an address has left.",
+    "The agent [keeps using these addresses](reference/joining.md#whom-an-agent-contacts) after it has joined, but skips " +
+    "a member that it saw leave.",
   keepJoining:
     "See [whom an agent contacts](reference/joining.md#whom-an-agent-contacts), and for how long. If several agents have the " +
     "same DNS names in `retry_join` and the same `join_command`, they share the search.",
