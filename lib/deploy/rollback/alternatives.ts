@@ -20,7 +20,9 @@ import {
   concerning,
   type DeploymentHistory,
   hasTargetIn,
+  isForAllHosts,
   lastRunOf,
+  type MemberHistory,
   quoted,
   releaseOf,
   releasesOf,
@@ -64,8 +66,16 @@ export function earlierVersions(history: DeploymentHistory): VersionIdentity[] {
   const worked = [...runs.filter(isGoodRun).flatMap(released), ...withoutRecords(history, releases, runs)];
   const isEarlier = (each: Released) =>
     present === undefined || isNewer(present.revision, each.revision) && !isCompatible(each, present);
-  return distinct(worked.filter(isEarlier).sort(byRevision).reverse().map(identityOf))
-    .filter((version) => reasonsToAvoid(history, version, [...history.hosts.keys()]).length === 0);
+  const choices = (versions: readonly Released[], members: readonly MemberHistory[]) =>
+    distinct(versions.filter(isEarlier).sort(byRevision).reverse().map(identityOf))
+      .filter((version) =>
+        reasonsToAvoid(history, version, members.map(({ member }) => member)).length === 0
+      );
+  const own = choices(worked, hosts);
+  if (own.length > 0) return own;
+  // A host that joined later has had no earlier version, so only the other hosts can vouch for one.
+  const general = releases.filter((release) => isForAllHosts(history, release) && hasEndedWell(release));
+  return choices(general.map(releasedBy), [...hosts, ...history.others]);
 }
 
 /** True if the routes' main version is known to work on the hosts that would get it. */
@@ -131,5 +141,9 @@ function withoutRecords(
 ): Released[] {
   return releases.filter((release) => hasTargetIn(history.selected, release))
     .filter((release) => hasEndedWell(release) && !runs.some((run) => belongsTo(run, release)))
-    .map((release) => ({ ...identityOf(release), revision: release.revision }));
+    .map(releasedBy);
+}
+
+function releasedBy(release: KnownRelease): Released {
+  return { ...identityOf(release), revision: release.revision };
 }

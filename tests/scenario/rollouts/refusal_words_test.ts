@@ -1,7 +1,7 @@
 /** What commands say when they refuse or fail. rows.ts has where the sequences must end. */
 import { equal, match, ok } from "../../support/assert.ts";
 import { webHosts } from "./fleets.ts";
-import { releaseScenario, WITH_FILES } from "./releases.ts";
+import { releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";
 
 const withFiles = (hosts) => hosts.map((host) => ({ ...host, ...WITH_FILES }));
 
@@ -37,6 +37,32 @@ releaseScenario(
       output,
       /Now v2 runs on w1\. No earlier version is known to work\. Deploy a working version with 'serf rollout'$/,
     );
+  },
+);
+
+releaseScenario(
+  "A rollback of a new host suggests the previous version of the other hosts",
+  withFiles(withLateHosts(1, 1)),
+  async (fleet, _w1, w2) => {
+    for (const version of ["v1", "v2", "v3"]) await fleet.rollOut(version, "-retain", fleet.file(version));
+    await fleet.start(w2);
+    const { output } = await fleet.rollBack("-node=w2");
+    match(output, /Now v3 runs on w2\..* To go to v2, run: serf rollback -node=w2 deploy v2$/);
+    equal((await fleet.rollBackTo("v2", "-node=w2")).exitCode, 0);
+    await fleet.endsOn({ w1: "v3", w2: "v2" }, "v3");
+  },
+);
+
+releaseScenario(
+  "A rollback of a new host suggests neither a canary nor a version that another host has rolled back",
+  withLateHosts(2, 1),
+  async (fleet, _w1, _w2, w3) => {
+    await fleet.retain("v1", "v2");
+    await fleet.rollBack("-node=w1");
+    await fleet.rollOut("canary", "-node=w2");
+    await fleet.retain("v3");
+    await fleet.start(w3);
+    match((await fleet.rollBack("-node=w3")).output, /run: serf rollback -node=w3 deploy v1$/);
   },
 );
 
