@@ -78,6 +78,23 @@ export async function findMembers(
 }
 
 /**
+ * Files are also meant for the selected members that are away, so a mistaken filter must not pass just because the host
+ * that would reveal it is down. Such a member cannot say whether it is a target.
+ * @throws {Error} if the rollout sends files, and a filter matches some of their recipients only by substring.
+ */
+export function checkRecipients(fleet: Fleet, { namedFiles, filterTags }: Settings): void {
+  if (namedFiles.length === 0) return;
+  const recipients = fleet.members.selected.filter((member) => mayBeTarget(fleet, member))
+    .map((member) => ({ name: member.name, tags: fleet.tagsOf(member) }));
+  checkPlainWords(recipients, new Map(Object.entries(filterTags)));
+}
+
+/** True if the member is a target, or cannot say whether it is one. */
+export function mayBeTarget({ facts }: Fleet, member: MemberRecord): boolean {
+  return facts.get(member.name)?.isTarget ?? hasExtension(member);
+}
+
+/**
  * The members that the filters select, judging by gossip alone. Empty if a filter is invalid, which planning reports.
  */
 export async function selectedNames(

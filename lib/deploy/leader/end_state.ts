@@ -3,11 +3,10 @@
  * a command must not exit with code 0 if that is a version which it has replaced, or one whose files nobody can find.
  */
 import { versionIn } from "../../retained/entry.ts";
-import { hasExtension } from "../../serf/extension.ts";
 import { Fleet } from "../fleet/fleet.ts";
 import { askHistory } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { findMembers } from "../fleet/member_selection.ts";
+import { findMembers, mayBeTarget } from "../fleet/member_selection.ts";
 import { rolloutCommand } from "../model/advised_command.ts";
 import { isGoodRun, type PastRun } from "../model/release.ts";
 import { isRollback, replacesValue, type Settings } from "../model/request.ts";
@@ -62,11 +61,9 @@ export async function findValueFault(leader: LeaderContext, ending: Ending): Pro
 }
 
 /** True if a member outside the selection is a target, or cannot say whether it is one. */
-function mayLeaveOutHosts({ members: { all, selected }, facts }: Fleet): boolean {
-  const inside = new Set(selected);
-  return all.some((member) =>
-    !inside.has(member) && (facts.get(member.name)?.isTarget ?? hasExtension(member))
-  );
+function mayLeaveOutHosts(fleet: Fleet): boolean {
+  const inside = new Set(fleet.members.selected);
+  return fleet.members.all.some((member) => !inside.has(member) && mayBeTarget(fleet, member));
 }
 
 /** Ignores the filters, because a handler may have changed the tags that selected its host. */

@@ -22,6 +22,7 @@ import type { Revision } from "../../retained/revision.ts";
 import { type Cluster, newId } from "../peers/cluster.ts";
 import { checkFiles, checkFilesExist, checkRollbackFiles } from "../file_choice/file_plan.ts";
 import { Fleet } from "../fleet/fleet.ts";
+import { checkRecipients } from "../fleet/member_selection.ts";
 import { findValueFault } from "./end_state.ts";
 import { type HeldLeases, leasesOf } from "./held_leases.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
@@ -88,6 +89,7 @@ export class Rollout {
     const choice = new FileChoice(leader, requested, upload, request.keepFrom);
     const fleet = new Fleet(leader.cluster, requested);
     await findTargets(leader, fleet, requested);
+    checkRecipients(fleet, requested);
     const settings = await choice.atStart(fleet, requested, dryRun);
     // The file set is part of the version, so it affects which hosts are current.
     fleet.setFiles(settings.files);

@@ -67,6 +67,22 @@ releaseScenario(
 );
 
 releaseScenario(
+  "A filter that also matches part of another value sends no files, whichever of the hosts is down",
+  withFiles(webHosts(2)).map((host, i) => ({ ...host, tags: { env: ["prod", "preprod"][i] } })),
+  async (fleet, ...hosts) => {
+    await fleet.rollOut("v1", fleet.file("v1"));
+    for (const host of hosts) {
+      await fleet.leave(host);
+      const flags = ["-retain", "-min-healthy=0", fleet.file("v2")];
+      const { output } = await fleet.attempt("v2", "-tag env=prod", ...flags);
+      match(output, /-tag env=prod also matches preprod\. Use 'env=\^prod\$' for an exact match/);
+      await fleet.start(host);
+    }
+    await fleet.endsOn({ w1: "v1", w2: "v1" });
+  },
+);
+
+releaseScenario(
   "A rollout with no payload or files asks for them, and suggests neither a repair nor a rollback",
   withFiles(webHosts(1)),
   async (fleet) => {
