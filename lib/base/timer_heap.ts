@@ -10,7 +10,11 @@ export class Timer {
   /** Position in the heap; -1 while not armed. Only {@linkcode TimerHeap} writes it. */
   heapIndex = -1;
 
-  constructor(readonly onTimer: () => void) {}
+  /**
+   * @param purpose `batch` if a zero delay only serves to combine work, and not to let other work run first. The clock
+   *   may then fire the timer as soon as the running code returns.
+   */
+  constructor(readonly onTimer: () => void, readonly purpose?: "batch") {}
 
   get armed(): boolean {
     return this.heapIndex >= 0;

@@ -50,6 +50,14 @@ function immediateFunctions(): { set: unknown; clear: typeof clearImmediate | un
   };
 }
 
+/** Ignores the delay, and calls back before any socket is read. */
+export const microtaskAlarm: Alarm = (callback) => {
+  let isCanceled = false;
+  // In Deno, this is faster than queueMicrotask().
+  void Promise.resolve().then(() => isCanceled || callback());
+  return () => isCanceled = true;
+};
+
 /**
  * For commands, and only on Deno. In Deno 2.9, the first `setTimeout` compiles 22 modules of Node.js, and this alarm
  * compiles none. A canceled alarm takes memory until its delay has passed, so it does not suit an agent.

@@ -19,6 +19,7 @@ import { isScriptRunning } from "./process/running_script.ts";
 export function createPlatform(): Platform {
   const faults = new FaultHook();
   const clock = new SystemClock(faults);
+  clock.closesBatchesEarly = true;
   const findLimits = async () => {
     const { raiseOpenFiles, shareFiles } = await import("./process/open_files.ts");
     return shareFiles(await raiseOpenFiles());

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../base/ports.ts";
 import { type Timer, TimerHeap } from "../base/timer_heap.ts";
-import { type Alarm, timeoutAlarm } from "./alarms.ts";
+import { type Alarm, microtaskAlarm, timeoutAlarm } from "./alarms.ts";
 import type { FaultHook } from "./faults.ts";
 
 /** The longest delay that an alarm accepts. */
@@ -26,6 +26,9 @@ const STALL_MS_MIN = 500;
  */
 const BUSY_MS_MIN = 1;
 
+/** After a pause of this length, more work is unlikely to follow in the same turn of the event loop. */
+const QUIET_MS = 5;
+
 /**
  * The real clock, with `performance.now` and one alarm at a time, the *wake-up*.
  *
@@ -35,7 +38,7 @@ const BUSY_MS_MIN = 1;
  *
  * A timer without delay fires at the end of the current turn of the event loop, and does not change the wake-up. This
  * saves 5 % of the CPU time of an agent that receives 20 events per second. For an exception, see
- * {@linkcode BUSY_MS_MIN}.
+ * {@linkcode BUSY_MS_MIN}, and for another, {@linkcode SystemClock.closesBatchesEarly}.
  */
 export class SystemClock implements Clock {
   readonly #heap = new TimerHeap();
@@ -55,6 +58,13 @@ export class SystemClock implements Clock {
   /** The time of the next wake-up; Infinity when no wake-up is set. */
   #wakeAtMs = Infinity;
   #firing = false;
+  /** When timers without delay were last due. */
+  #turnEndMs = -Infinity;
+  /**
+   * If true, a `batch` timer that is armed after a pause fires in a microtask, which saves a turn of the event loop. This
+   * suits only a process that is driven by its sockets: a loop that awaits such timers would never let them be read.
+   */
+  closesBatchesEarly = false;
   /**
    * Called when the earliest timer is late by {@linkcode STALL_MS_MIN} or more, before the late timers fire.
    * `stalledMs` is the delay of the earliest timer.
@@ -97,9 +107,13 @@ export class SystemClock implements Clock {
     const gain = top.deadlineMs - this.#wakeAtMs;
     if (gain >= 0 && gain <= WAKE_TOLERANCE_MS) return;
     // An alarm takes whole milliseconds. Round up, so that it does not end before the timer is due.
-    const delayMs = Math.max(delayMsMin, Math.ceil(top.deadlineMs - performance.now()));
+    const nowMs = performance.now();
+    const delayMs = Math.max(delayMsMin, Math.ceil(top.deadlineMs - nowMs));
     if (delayMs === 0) {
-      this.#cancelLoopTurnEnd ??= this.#alarm(this.#onLoopTurnEnd, 0);
+      const isEarly = this.closesBatchesEarly && top.purpose === "batch" &&
+        nowMs - this.#turnEndMs >= QUIET_MS;
+      this.#cancelLoopTurnEnd ??= (isEarly ? microtaskAlarm : this.#alarm)(this.#onLoopTurnEnd, 0);
+      this.#turnEndMs = nowMs;
       return;
     }
     this.#cancelWake?.();

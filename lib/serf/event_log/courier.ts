@@ -64,7 +64,7 @@ export class Courier {
   readonly #peers: Peers;
   readonly #spreader: Spreader;
   readonly #relays: RelaySender;
-  readonly #loopTurnEnd = new Timer(() => this.#onLoopTurnEnd());
+  readonly #loopTurnEnd = new Timer(() => this.#onLoopTurnEnd(), "batch");
   readonly #patience = new Timer(() => this.#onStuck());
   readonly #gap = new Timer(() => this.#continue());
   /** Events that no member has confirmed yet. Callers have to wait if the total size exceeds UNCONFIRMED_BYTES_MAX. */
@@ -143,7 +143,9 @@ export class Courier {
       this.#sent = this.#added;
     }
     if (!isSmall) this.#urgent = this.#added;
-    const direct = isSmall ? undefined : fresh.findLast(({ route }) => route === "direct");
+    const direct = isSmall || keeper === undefined
+      ? undefined
+      : fresh.findLast(({ route }) => route === "direct");
     if (direct !== undefined) this.#spreader.announce(direct.log, "own");
     this.#continue();
   }

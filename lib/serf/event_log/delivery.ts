@@ -48,7 +48,7 @@ export class Delivery {
   readonly #engine: SerfEngine;
   readonly #newest: NewestEvents;
   readonly #pace: TokenBucket;
-  readonly #timer = new Timer(() => this.#run());
+  readonly #timer = new Timer(() => this.#run(), "batch");
   /** Logs that may have an event ready for delivery. */
   readonly #logs = new Set<SenderLog>();
   /** Queued events that have no sequence number, sorted newest first. At most PLAIN_MAX entries. */

@@ -58,7 +58,7 @@ export class PositionFile implements EventJournal {
   readonly #parts: LogParts;
   readonly #file: StateFile;
   readonly #onSaved: (lTime: LamportTime) => void;
-  readonly #loopTurnEnd = new Timer(() => this.#write());
+  readonly #loopTurnEnd = new Timer(() => this.#write(), "batch");
   readonly #heartbeat = new Timer(() => this.#changed());
   readonly #syncPause = new Timer(() => this.#syncChanges());
   #clock: LamportTime;

@@ -165,3 +165,26 @@ Deno.test("SystemClock accepts delays beyond the range of setTimeout()", () => {
   system.time.runFor(1);
   equal(fired, 1);
 });
+
+Deno.test("SystemClock can close a batch before the turn ends, but only after a pause", async () => {
+  using system = new FakeSystem();
+  const clock = new SystemClock(new FaultHook());
+  clock.closesBatchesEarly = true;
+  const fired: string[] = [];
+  const batch = new Timer(() => fired.push("batch"), "batch");
+  const firesEarly = async (timer: Timer) => {
+    const before = fired.length;
+    clock.arm(timer, 0);
+    equal(fired.length, before);
+    await Promise.resolve();
+    const isEarly = fired.length > before;
+    system.time.runFor(1);
+    equal(fired.length, before + 1);
+    return isEarly;
+  };
+  deepEqual([await firesEarly(batch), await firesEarly(batch)], [true, false]);
+  system.time.runFor(100);
+  equal(await firesEarly(new Timer(() => fired.push("yield"))), false);
+  system.time.runFor(100);
+  equal(await firesEarly(batch), true);
+});
