@@ -14,6 +14,7 @@ import { ENCRYPTED_GROUP, FAST_EVENT_GROUP, SLOW_EVENT_GROUP } from "./bench/eve
 import { MEMBER_GROUP, REST_GROUP, SIZE_GROUP, START_GROUP } from "./bench/footprint_cases.ts";
 import { IDLE_GROUP } from "./bench/idle_cases.ts";
 import { IN_USE_GROUP } from "./bench/in_use_case.ts";
+import { FIRST_QUERY_GROUP, reportGroup } from "./bench/large_cluster_cases.ts";
 import { LOW_RATE_GROUP } from "./bench/low_rate_cases.ts";
 import { ROLLOUT_MEMORY_GROUP } from "./bench/rollout_memory_case.ts";
 import { type Group, measureGroup } from "./bench/meter.ts";
@@ -37,6 +38,9 @@ const GROUPS: readonly Group[] = [
   READY_GROUP,
   SIZE_GROUP,
   LOW_RATE_GROUP,
+  reportGroup(1_000, 10),
+  reportGroup(10_000, 100),
+  FIRST_QUERY_GROUP,
   IDLE_GROUP,
   SLOW_EVENT_GROUP,
   FAST_EVENT_GROUP,

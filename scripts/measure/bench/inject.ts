@@ -24,13 +24,18 @@ export function memberAt(index: number, port: number, meta: Uint8Array = NO_BYTE
   };
 }
 
+/** What differs from a new live member with two tags. */
+export type MemberChanges = (
+  index: number,
+) => Partial<Pick<Alive, "meta" | "incarnation"> & { state: number }>;
+
 /** Encodes a push/pull message with `count` fake live members. @param port the members' gossip port. */
-export function encodeMembers(count: number, port: number): Uint8Array {
+export function encodeMembers(count: number, port: number, changesOf?: MemberChanges): Uint8Array {
   const writer = new MsgpackWriter(100 * count);
   encodePushPullHeader(writer, { join: false, nodes: count, userStateLen: 0 });
   for (let i = 0; i < count; i++) {
     const member = memberAt(i, port, TAGS);
-    encodePushPullNode(writer, { ...member, name: member.node, state: 0 });
+    encodePushPullNode(writer, { ...member, name: member.node, state: 0, ...changesOf?.(i) });
   }
   return writer.view();
 }
@@ -41,8 +46,13 @@ export function encodeMembers(count: number, port: number): Uint8Array {
  * @param port the gossip port of the fake members.
  * @returns the size of the agent's reply in bytes.
  */
-export async function injectMembers(host: string, count: number, port: number): Promise<number> {
-  const message = encodeMembers(count, port);
+export async function injectMembers(
+  host: string,
+  count: number,
+  port: number,
+  changesOf?: MemberChanges,
+): Promise<number> {
+  const message = encodeMembers(count, port, changesOf);
   const conn = await Deno.connect({ hostname: host, port: 7946 });
   const reading = readToEnd(conn);
   for (let offset = 0; offset < message.length;) offset += await conn.write(message.subarray(offset));

@@ -30,12 +30,16 @@ export const LOW_RATE_GROUP: Group = {
   roles: ["ours", "peer"],
   figures: [
     figure("CPU for `event`, 20 a second, new agent", "us", LIKE_PEER, ROUNDS),
+    figure("the same, in a cluster of three", "us", LIKE_PEER, ROUNDS),
+    figure("CPU for `members`, 20 a second, new agent", "us", LIKE_PEER, ROUNDS),
     figure("CPU for an encrypted ping and its ack, 20 a second, new agent", "us", LIKE_PEER, ROUNDS),
   ],
   open: (side, effort) =>
     Promise.resolve({
       meters: [
         { sample: () => cpuPerRequest(side, effort, [], eventSender) },
+        { sample: () => cpuPerRequest(side, effort, [], eventSender, 3) },
+        { sample: () => cpuPerRequest(side, effort, [], membersSender) },
         { sample: () => cpuPerRequest(side, effort, [KEY_FLAG], pingSender) },
       ],
       close: () => Promise.resolve(),
@@ -47,8 +51,9 @@ async function cpuPerRequest(
   { scale }: Effort,
   args: readonly string[],
   connect: (agent: RunningAgent) => Sender | Promise<Sender>,
+  size = 1,
 ): Promise<number> {
-  const cluster = await BenchCluster.start(side, 1, args);
+  const cluster = await BenchCluster.start(side, size, args);
   const agent = cluster.agents[0]!;
   const count = REQUESTS * scale;
   try {
@@ -68,6 +73,11 @@ async function eventSender({ spec }: RunningAgent): Promise<Sender> {
     send: (number) => client.call("event", { Name: "note", Payload: numbered(number), Coalesce: false }),
     [Symbol.dispose]: () => client[Symbol.dispose](),
   };
+}
+
+async function membersSender({ spec }: RunningAgent): Promise<Sender> {
+  const client = await PlainClient.connect(spec.host);
+  return { send: () => client.members(), [Symbol.dispose]: () => client[Symbol.dispose]() };
 }
 
 function pingSender({ name, spec }: RunningAgent): Sender {

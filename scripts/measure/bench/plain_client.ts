@@ -29,6 +29,12 @@ export class PlainClient {
     await this.#readHeader();
   }
 
+  async members(): Promise<unknown> {
+    await writeAll(this.conn, encode({ Command: "members", Seq: ++this.#seq }));
+    await this.#readHeader();
+    return await this.#read();
+  }
+
   /** Reads the next record of a query. @returns its type, such as `ack` or `done`. */
   async readRecordType(): Promise<string> {
     await this.#readHeader();
