@@ -198,7 +198,8 @@ export class ServiceChecks {
     );
     if (unknown !== undefined) {
       const known = [...allTagsOf(this.specs)].map(([key, value]) => `${key}=${value}`).join(", ");
-      throw new Error(`This agent has no service '${unknown}'. Its checks have the tags ${known}`);
+      const hint = known === "" ? "It has no health check with tags" : `Its checks have the tags ${known}`;
+      throw new Error(`This agent has no service '${unknown}'. ${hint}`);
     }
     const named = targets.length === 0 ? [ALL] : targets;
     if (isOn) this.#beginDrains(named);

@@ -9,8 +9,12 @@ import type { Zone } from "./zone.ts";
 /** A step takes about 15 ms. */
 const STEP_RECORDS = 5_000;
 const STEP_QUERIES = 64;
-/** The time between steps, in which the agent reads its sockets. */
-const PAUSE_MS = 1;
+/**
+ * The time between steps, in which the agent reads its sockets. While the index grows, the garbage collector's own steps
+ * would fill a shorter pause, and Deno reads no socket if the next timer is already due.
+ */
+const INDEX_PAUSE_MS = 5;
+const QUERY_PAUSE_MS = 1;
 
 export class ZoneLoader {
   readonly #zone: Zone;
@@ -32,7 +36,7 @@ export class ZoneLoader {
   tryLoad(): boolean {
     if (this.#isBehind) return false;
     this.#isBehind = !this.#zone.refresh(STEP_RECORDS);
-    if (this.#isBehind) this.#clock.arm(this.#timer, PAUSE_MS);
+    if (this.#isBehind) this.#clock.arm(this.#timer, INDEX_PAUSE_MS);
     return !this.#isBehind;
   }
 
@@ -49,7 +53,7 @@ export class ZoneLoader {
   #step(): void {
     this.#isBehind = false;
     if (!this.tryLoad()) return;
-    if (this.#waiting.length > STEP_QUERIES) this.#clock.arm(this.#timer, PAUSE_MS);
+    if (this.#waiting.length > STEP_QUERIES) this.#clock.arm(this.#timer, QUERY_PAUSE_MS);
     for (const onCurrent of this.#waiting.splice(0, STEP_QUERIES)) onCurrent();
   }
 }

@@ -50,6 +50,10 @@ class MemberRecord {
   version: string | undefined = undefined;
   /** Undefined before the first problem. */
   problems: Problems | undefined = undefined;
+
+  get isUnasked(): boolean {
+    return this.status === "alive" && this.version === undefined;
+  }
 }
 
 class Problems {
@@ -216,9 +220,11 @@ export class MemberHistory implements MemberObserver {
 
   /** The alive members that were not yet asked for the version of their agent. */
   *unasked(): Generator<string> {
-    for (const [name, { status, version }] of this.#records) {
-      if (status === "alive" && version === undefined) yield name;
-    }
+    for (const [name, record] of this.#records) if (record.isUnasked) yield name;
+  }
+
+  isUnasked(member: string): boolean {
+    return this.#records.get(member)?.isUnasked === true;
   }
 
   /**

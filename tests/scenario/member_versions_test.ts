@@ -1,10 +1,11 @@
 /** How agents learn the program versions of other members. */
+import { clusterServices, countCopies } from "../../lib/report/services.ts";
 import { deepEqual } from "../support/assert.ts";
 import { reportingCluster } from "../support/reporting_cluster.ts";
 
 Deno.test("cluster: 40 agents that all ask for versions at the same moment soon know all versions", async () => {
   const { cluster, reporters } = reportingCluster(1, 40);
-  // Prometheus usually reads the metrics every 15 s. Each time, an agent asks for the versions that it does not know.
+  // For each report, an agent asks for the versions that it does not know.
   for (let i = 0; i < 4; i++) {
     for (const { peers } of reporters.values()) void peers.learnVersions();
     cluster.runFor(15_000);
@@ -14,4 +15,32 @@ Deno.test("cluster: 40 agents that all ask for versions at the same moment soon 
     reporter.report().members.filter(({ version }) => version === "")
   );
   deepEqual(unknown, []);
+});
+
+async function knownAfter(ask: (peers) => unknown): Promise<number> {
+  const { cluster, reporters } = reportingCluster(1, 20);
+  const [reporter] = reporters.values();
+  ask(reporter.peers, reporter.report().members.at(-1).name);
+  cluster.runFor(5_000);
+  await new Promise(setImmediate);
+  return reporter.report().members.filter(({ version }) => version !== "").length - 1;
+}
+
+Deno.test("cluster: only a full report asks every member, even while a smaller request is running", async () => {
+  deepEqual(await knownAfter((peers, name) => peers.learnVersion(name)), 1);
+  deepEqual(await knownAfter((peers) => peers.catchUp(false)), 4);
+  deepEqual(await knownAfter((peers) => [peers.catchUp(false), peers.catchUp(true)]), 19);
+});
+
+Deno.test("cluster: the overview lists the same services as the full report", () => {
+  const { cluster, reporters } = reportingCluster(1, 4);
+  const copy = { service: "web", value: "80", state: "passing", weight: 100 };
+  cluster.node(1).life.serf.setTags(new Map([["web", "80"], ["role", "a"]]), () => {}, [copy], ["shop"]);
+  cluster.node(2).life.serf.setTags(new Map([["web", "81;82"]]), () => {});
+  cluster.runFor(5_000);
+  const [reporter] = reporters.values();
+  for (const name of ["", "web", "role"]) {
+    deepEqual(clusterServices(reporter.overview(name), name), clusterServices(reporter.report(), name));
+  }
+  deepEqual([...countCopies(reporter.overview("")).get("web")], [["passing", 3]]);
 });

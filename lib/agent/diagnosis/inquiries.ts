@@ -111,7 +111,9 @@ export class Inquiries {
    * members. Reports are built one at a time.
    */
   async report(member?: string): Promise<AgentReport> {
-    await waitAtMost(this.#platform.clock, this.reporter.peers.catchUp(true), REPORT_WAIT_MS);
+    const { peers } = this.reporter;
+    const asked = member === undefined ? peers.catchUp(true) : peers.learnVersion(member);
+    await waitAtMost(this.#platform.clock, asked, REPORT_WAIT_MS);
     return await this.#pacer.run(() => this.reporter.report(member));
   }
 

@@ -18,7 +18,7 @@ const RESULTS_MAX = 4 * LINK_TESTS_MAX;
 /** Maximum number of members queried per call to {@linkcode Peers.learnVersions}. */
 const VERSIONS_MAX = 64;
 /** The same limit for a caller that needs no versions. Any member can tell which others have failed. */
-const WITNESSES_MAX = 8;
+const WITNESSES_MAX = 4;
 /** Timeout for connecting to another agent and fetching its report, excluding {@linkcode Peers.slackMs}. */
 const REPORT_MS = 1_500;
 /** The longest round-trip time that the default timeouts allow for. Each TCP request takes two round trips. */
@@ -115,6 +115,13 @@ export class Peers {
     // Mark the members as asked, so that a concurrent call does not ask them again.
     for (const name of names) this.#history.setVersion(name, "");
     await Promise.all(names.map((name) => this.askFor(name, [])));
+  }
+
+  /** Requests one member's software version, unless it has been asked. */
+  async learnVersion(name: string): Promise<void> {
+    if (!this.#history.isUnasked(name)) return;
+    this.#history.setVersion(name, "");
+    await this.askFor(name, []);
   }
 
   /** Asks the members for what gossip does not carry: their versions, and the failed members that only they list. */

@@ -2,6 +2,7 @@
 import type { Address } from "../../base/address.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { ANNOUNCED, type StatusReason } from "../../base/status_reason.ts";
+import type { Writable } from "../../base/writable.ts";
 import type { Suspicion } from "./suspicion.ts";
 
 /** A node's status. The numeric values are sent on the wire in push/pull messages. */
@@ -89,7 +90,7 @@ export type NodeChanges = Partial<Omit<NodeState, "name" | "ip" | "port">>;
  * The local node's record. Updates are made in place, so components can safely keep a reference. After startup, only
  * local_member.ts and `Memberlist.moveTo` modify the record.
  */
-export type LocalNode = { -readonly [Field in keyof NodeState]: NodeState[Field] };
+export type LocalNode = Writable<NodeState>;
 
 /** True if the node is dead or has left the cluster. */
 export function isGone(node: Readonly<NodeState>): boolean {
