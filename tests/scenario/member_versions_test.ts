@@ -44,3 +44,16 @@ Deno.test("cluster: the overview lists the same services as the full report", ()
   }
   deepEqual([...countCopies(reporter.overview("")).get("web")], [["passing", 3]]);
 });
+
+Deno.test("cluster: the overview shows a drain and a failure at once", () => {
+  const { cluster, reporters } = reportingCluster(1, 3);
+  const [reporter] = reporters.values();
+  const statesAfter = (state) => {
+    const copy = { service: "web", value: "80", state, weight: 100 };
+    if (state === "down") cluster.node(1).crash();
+    else cluster.node(1).life.serf.setTags(new Map(), () => {}, [copy]);
+    cluster.runFor(30_000);
+    return [...countCopies(reporter.overview("")).get("web").keys()];
+  };
+  for (const state of ["passing", "drained", "passing", "down"]) deepEqual(statesAfter(state), [state]);
+});

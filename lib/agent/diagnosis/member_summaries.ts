@@ -2,14 +2,18 @@
  * Summarizes all members for metrics and the list of services. In a large cluster, the garbage collector takes most of
  * the time, so the summaries share every object that they can.
  */
+import type { ServiceNews } from "../../base/service_copy.ts";
 import type { MemberHistory } from "../../report/member_history.ts";
 import type { MemberSummary } from "../../report/report.ts";
 import { checkedServices } from "../../report/services.ts";
 import { MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
-import { decodeTags } from "../../serf/members/tags.ts";
+import { decodeTags, readNews } from "../../serf/members/tags.ts";
 
 const NO_TAGS = Object.freeze({});
+
+/** A member gets new metadata for every change, such as a drain, so an entry cannot be outdated. */
+const decoded = new WeakMap<Uint8Array, ServiceNews | undefined>();
 
 /**
  * @param service the service whose tag is needed, or "" for all services that have a health check.
@@ -21,7 +25,8 @@ export function summariesOf(
   service: string,
   others: readonly MemberSummary[],
 ): MemberSummary[] {
-  const summaries = members.map(({ name, address, status, news }) => {
+  const summaries = members.map(({ name, address, status, meta }) => {
+    const news = newsIn(meta);
     const { statusAtMs, failures, returns, refutations } = history.countsOf(name);
     return {
       name,
@@ -45,4 +50,9 @@ export function summariesOf(
     if (tags.size > 0) summary.tags = Object.fromEntries(tags);
   });
   return summaries;
+}
+
+function newsIn(meta: Uint8Array): ServiceNews | undefined {
+  if (!decoded.has(meta)) decoded.set(meta, readNews(meta));
+  return decoded.get(meta);
 }
