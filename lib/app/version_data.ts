@@ -1,6 +1,7 @@
 /** Keeps a deployment from losing the data that an application has written into the directory of a version. */
 import { errorText } from "../base/error_text.ts";
 import { printableLine } from "../base/printable.ts";
+import { shellWord } from "../base/shell_command.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError } from "./app.ts";
 import { isCoveredBy, pathWord } from "./app_paths.ts";
@@ -28,23 +29,36 @@ const NOTED_MAX = 3;
 /** @throws {AppError} if the running version has a database or a persisted file that the next version would not see. */
 export async function requireNoDataLeftBehind(running: string, context: DataContext): Promise<void> {
   const files = await writtenFiles(running, context.disposable, context.platform);
-  requireLinks(running, files, context);
+  await requireLinks(running, files, context);
   requireNoDatabase(databasesAmong(files, running), context);
 }
 
 /** An application that saves a file by renaming a new one over it replaces the link to `DATA_DIR`. */
-function requireLinks(running: string, files: readonly WrittenFile[], context: DataContext): void {
-  const { app, caller, versions: { dataDirectory } } = context;
-  const paths = unlinkedPaths(running, dataDirectory)
-    .filter((path) => files.some((file) => isCoveredBy(file.path, path)));
+async function requireLinks(
+  running: string,
+  files: readonly WrittenFile[],
+  context: DataContext,
+): Promise<void> {
+  const { app, caller, platform, versions: { dataDirectory } } = context;
+  const paths: string[] = [];
+  for (const path of unlinkedPaths(running, dataDirectory)) {
+    if (!files.some((file) => isCoveredBy(file.path, path))) continue;
+    // For example, `sed -i` replaces the link even if it changes nothing.
+    const [own, kept] = [`${running}/app/${path}`, `${dataDirectory}/${path}`].map(shellWord);
+    const isSame = outputOf(`test -f ${own} && test -f ${kept} && cmp -s ${own} ${kept}`, platform);
+    await isSame.catch(() => paths.push(path));
+  }
   if (paths.length === 0) return;
+  const words = paths.map(pathWord);
   caller.say(`To keep the newer data, move the outdated copy out of ${dataDirectory}, and run this as root:`);
-  caller.say(`  serf app persist ${app} ${paths.map(pathWord).join(" ")}`);
+  caller.say(`  serf app persist ${app} ${words.join(" ")}`);
   caller.say("To keep it from happening again, persist the parent directory, or write to DATA_DIR directly.");
+  caller.say("If the changes don't matter, exempt the file instead:");
+  caller.say(`  serf app add -disposable=${words.length === 1 ? words[0] : "PATH"} ${app}`);
   throw new AppError(
     `The next version would read an outdated copy of ${
       printableLine(paths[0]!)
-    }, because it is no longer a link to DATA_DIR. Use 'serf app persist' again on this host`,
+    }, because it is no longer a link to DATA_DIR. Use 'serf app persist' again or -disposable on this host`,
   );
 }
 

@@ -187,3 +187,12 @@ testHost("a rollout does not go back to the outdated copy of a persisted file", 
   await host.deploy(v2);
   equal(await inApp(host, "cat db.json"), "new");
 });
+
+testHost("a rollout goes on if a persisted file's link was replaced with the same content", async (host) => {
+  await host.deploy(await host.pack("v1"));
+  await inApp(host, "echo same >conf.ini");
+  equal(await persist(host, "conf.ini"), "");
+  await inApp(host, "sed -i s/other/same/ conf.ini && test ! -L conf.ini");
+  await host.deploy(await host.pack("v2"));
+  equal(await inApp(host, "test -L conf.ini && cat conf.ini"), "same");
+});
