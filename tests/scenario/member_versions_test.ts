@@ -18,7 +18,7 @@ Deno.test("cluster: 40 agents that all ask for versions at the same moment soon 
 });
 
 async function knownAfter(ask: (peers) => unknown): Promise<number> {
-  const { cluster, reporters } = reportingCluster(1, 20);
+  const { cluster, reporters } = reportingCluster(1, 80);
   const [reporter] = reporters.values();
   ask(reporter.peers, reporter.report().members.at(-1).name);
   cluster.runFor(5_000);
@@ -26,10 +26,14 @@ async function knownAfter(ask: (peers) => unknown): Promise<number> {
   return reporter.report().members.filter(({ version }) => version !== "").length - 1;
 }
 
-Deno.test("cluster: only a full report asks every member, even while a smaller request is running", async () => {
+Deno.test("cluster: a lookup asks one member, and an overview asks few once many have been asked", async () => {
   deepEqual(await knownAfter((peers, name) => peers.learnVersion(name)), 1);
-  deepEqual(await knownAfter((peers) => peers.catchUp(false)), 4);
-  deepEqual(await knownAfter((peers) => [peers.catchUp(false), peers.catchUp(true)]), 19);
+  deepEqual(await knownAfter((peers) => peers.catchUp(false)), 64);
+  deepEqual(await knownAfter((peers) => [peers.learnVersions(), peers.catchUp(false)]), 68);
+  deepEqual(
+    await knownAfter((peers) => [peers.learnVersions(), peers.catchUp(false), peers.catchUp(true)]),
+    79,
+  );
 });
 
 Deno.test("cluster: the overview lists the same services as the full report", () => {

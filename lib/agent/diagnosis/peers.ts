@@ -17,7 +17,10 @@ const LINK_TESTS_MAX = 32;
 const RESULTS_MAX = 4 * LINK_TESTS_MAX;
 /** Maximum number of members queried per call to {@linkcode Peers.learnVersions}. */
 const VERSIONS_MAX = 64;
-/** The same limit for a caller that needs no versions. Any member can tell which others have failed. */
+/**
+ * The same limit for a caller that needs only the failed members, once {@linkcode VERSIONS_MAX} members have been asked.
+ * By then, one of them has probably told, although HashiCorp's agents and later joiners cannot.
+ */
 const WITNESSES_MAX = 4;
 /** Timeout for connecting to another agent and fetching its report, excluding {@linkcode Peers.slackMs}. */
 const REPORT_MS = 1_500;
@@ -35,6 +38,7 @@ export class Peers {
   readonly #history: MemberHistory;
   // The latest link test for each member. Beyond RESULTS_MAX entries, the oldest is removed.
   readonly #results = new Map<string, LinkTest>();
+  #askedCount = 0;
   /** The running call of {@linkcode catchUp}. */
   #catchingUp: { readonly countMax: number; readonly done: Promise<unknown> } | undefined = undefined;
 
@@ -112,6 +116,7 @@ export class Peers {
   /** Requests the software version from members that have not been asked yet. */
   async learnVersions(countMax = VERSIONS_MAX): Promise<void> {
     const names = [...this.#history.unasked().take(countMax)];
+    this.#askedCount += names.length;
     // Mark the members as asked, so that a concurrent call does not ask them again.
     for (const name of names) this.#history.setVersion(name, "");
     await Promise.all(names.map((name) => this.askFor(name, [])));
@@ -119,14 +124,12 @@ export class Peers {
 
   /** Requests one member's software version, unless it has been asked. */
   async learnVersion(name: string): Promise<void> {
-    if (!this.#history.isUnasked(name)) return;
-    this.#history.setVersion(name, "");
-    await this.askFor(name, []);
+    await (this.#history.isUnasked(name) ? this.askFor(name, []) : this.#catchingUp?.done);
   }
 
   /** Asks the members for what gossip does not carry: their versions, and the failed members that only they list. */
   catchUp(needsVersions: boolean): Promise<unknown> {
-    const countMax = needsVersions ? VERSIONS_MAX : WITNESSES_MAX;
+    const countMax = needsVersions ? VERSIONS_MAX : Math.max(WITNESSES_MAX, VERSIONS_MAX - this.#askedCount);
     if (this.#catchingUp !== undefined && this.#catchingUp.countMax >= countMax) return this.#catchingUp.done;
     const done = Promise.all([this.#catchingUp?.done ?? this.refreshFailures(), this.learnVersions(countMax)])
       .finally(() => {
