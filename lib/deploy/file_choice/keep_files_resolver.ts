@@ -146,6 +146,7 @@ export class KeepFilesResolver {
     if (list === undefined) throw new Error(goneText(base));
     const rest = list.files.filter((file) => !dropped.includes(file.name));
     const { id, kept } = await this.#upload.finishWith(name, version, { ...list, files: rest });
+    await this.#upload.relay(name, base);
     const from = base.version === "" ? base.files : `${base.version}@${base.files}`;
     const foreign = base.version === version ? [] : missingElsewhere.filter((file) => kept.includes(file));
     this.#base = base;

@@ -23,6 +23,8 @@ export class CommandUpload {
   readonly #upload: Promise<Upload>;
   /** One per file set created. There is more than one only if the base changed during a wait. */
   readonly #made: Claim[] = [];
+  /** The earlier sets that this agent fetches for the targets. */
+  readonly #relayed: Claim[] = [];
   readonly #names = new Set<string>();
   #isOver = false;
   #isClosed = false;
@@ -77,9 +79,17 @@ export class CommandUpload {
     return { id: set.id, kept: (await this.#upload).keptOf(base).map((file) => file.name) };
   }
 
+  /** Fetches a set unless its holder has it. Targets look for the new set, so they would not find this one's files. */
+  async relay(name: string, { version, files: id, holder }: Base): Promise<void> {
+    const set = this.isDryRun ? undefined : await this.#search.byId({ name, version, id }, holder);
+    if (set === undefined) return;
+    const [source = ""] = await this.#search.holders(set, [holder]);
+    if (source !== holder && !this.#isClosed) this.#relayed.push(this.#claims.claim(set, source));
+  }
+
   close(): void {
     this.#isClosed = true;
-    for (const claim of this.#made) claim.release();
+    for (const claim of [...this.#made, ...this.#relayed]) claim.release();
     this.#upload.then((upload) => upload.close(), () => {});
   }
 

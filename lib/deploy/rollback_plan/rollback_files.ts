@@ -168,7 +168,8 @@ export class RollbackFiles {
     if (old === undefined || updated === undefined) throw new FilesGone(old ? present : earlier);
     const list = { ...old, files: withUpdates(old, updated, updates) };
     const { id } = await upload.finishWith(name, earlier.version, list);
-    const origins = this.#targets.complete(contentsOf(list), [earlier.origins, working!]);
+    await upload.relay(name, { ...earlier, holder });
+    const origins = this.#targets.complete(contentsOf(list), [earlier.origins, standing.origins]);
     return { set: { version: earlier.version, files: id, origins }, from: quoted(present) };
   }
 

@@ -64,6 +64,7 @@ const ENDS = [
   ["it refuses a later event too", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; lose c; ev v2`, "v2(2,stage) v2(2,stage) none, exit 0"],
   ["it refuses a later version that keeps the secret", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; lose c; v3 K app=3`, "v2(2,stage) v2(2,stage) none, exit 1"],
   ["it takes files that are sent to it", `${FIRST}; join c; down c; v2 R app=2 env=stage @a,b; lose c; v2 app=2 env=e1 @c`, "v2(2,stage) v2(2,stage) v2(2,e1), exit 0"],
+  ["it keeps code that only other hosts have", `${FIRST}; join c; down c; v1 R K env=e2 @a,b; lose c; v1 K env=e3 @c`, "v1(1,e2) v1(1,e2) v1(1,e3), exit 0"],
   ["the last zone retains while a host of the first is down", `${FIRST}; down b; v2 K app=2 @a,b; v2 R K app=2 @c; up b`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
 
   ["a rollback spares production that joined later", "v1 app=1 env=stage @a; v2 K app=2 @a; p2 app=p2 env=prod @b; rb v1", "v1(1,stage) p2(p2,prod), exit 1"],
@@ -115,6 +116,7 @@ const ENDS = [
   ["-auto-rollback is not refused", `${FIRST}; v2 K app=2 @a fail=a; v2 K env=e2 @a; v2 A app=2 env=e2 fail=b`, "v1(1,e1) v1(1,e1), exit 1"],
   ["new and returning hosts get the kept files", `${FIRST}; v2 R K app=2; v2 R K env=e2; down b; rb v1 K; up b; join c`, "v1(1,e2) v1(1,e2) v1(1,e2), exit 0"],
   ["a rollback with -keep-files can be finished", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K fail=b; rb v1 K`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["it finds the earlier files if only other hosts have them", `${FIRST}; v2 R K app=2; v2 R K env=e2; join c; rb v1 K @c`, "v2(2,e2) v2(2,e2) v1(1,e2), exit 0"],
   ["it can be repeated", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K x2`, "v1(1,e2) v1(1,e2), exit 0"],
   ["it can be repeated if no host began it", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K nobuild; rb v1 K`, "v1(1,e2) v1(1,e2), exit 0"],
   ["later commands build on the kept files", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K; v3 R K app=3; rb v1`, "v1(1,e2) v1(1,e2), exit 0"],
