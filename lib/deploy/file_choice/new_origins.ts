@@ -14,6 +14,7 @@ import {
 } from "../model/origins.ts";
 import { renamedArchives } from "../model/renamed_archives.ts";
 import type { DeploymentHistory } from "../rollback/history.ts";
+import { rollbacksOf } from "../rollback/outcomes.ts";
 import type { TargetFiles } from "./target_files.ts";
 
 /** A host that has missed more promotions in a row must be sent the code. */
@@ -26,7 +27,7 @@ const REPLACED_MAX = 16;
 export function withChanges(
   next: Candidate,
   named: readonly string[],
-  { hosts, releases }: TargetFiles,
+  { history, hosts, releases }: TargetFiles,
   stamp: number,
 ): Origins {
   const { version, origins } = next;
@@ -36,7 +37,16 @@ export function withChanges(
   const names = named.filter((name) => copiesOf(name).length > 0);
   // If other hosts got this payload with other files, the difference may be a secret of these hosts.
   const isVariant = names.filter((name) => name !== SIGNATURE_FILE).length > 1 &&
-    releases.some((each) => each.version === version && !each.isTarget && each.files !== next.files);
+    releases.some((each) =>
+      each.version === version && !each.isTarget && each.files !== next.files &&
+      rollbacksOf(history, each).length === 0
+    );
+  // A job that is rerun after a failure sends all of its code again.
+  const isRerun = ({ runs, present }: HostFiles) =>
+    runs.at(-1)!.version === version && runs.at(-1)!.state !== "ok" &&
+    present!.files.every(({ name, codeOf }) =>
+      codeOf !== version || named.includes(name) || lineageOf(origins, name).key === ABSENT
+    );
   const changed = names.flatMap((name): Lineage[] => {
     const inherited = lineageOf(origins, name);
     const { key } = inherited;
@@ -53,7 +63,7 @@ export function withChanges(
     const copies = earlier.flat();
     const copy = copies.find((each) => each.codeOf === version) ?? copies[0]!;
     const isRebuilt = copy.codeOf === version &&
-      hosts.some(({ present }) => present && isOnlyCode(present, copy.name, version));
+      hosts.some((host) => host.present && (isOnlyCode(host.present, copy.name, version) || isRerun(host)));
     const code = {
       ...copy.codeOf === version && { codeOf: version },
       replaces: isRebuilt ? copy.replaces : [],

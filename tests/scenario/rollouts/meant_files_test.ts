@@ -34,6 +34,8 @@ const ENDS = [
   ["a canary is promoted zone by zone", `${FIRST}; v2 K app=2 @a; v2 @b; v2 S R; lose c`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
   ["a canary is promoted after a failed one", `${FIRST}; v2 app=2 env=e2 @a fail=a; v3 app=3 env=e2 @a; v3 S R`, "v3(3,e2) v3(3,e2), exit 0"],
   ["a canary is promoted after one failed elsewhere", `${FIRST}; v2 K app=2 @b fail=b; v3 K app=3 @a; v3 S R`, "v3(3,e1) v3(3,e1), exit 0"],
+  ["a canary with two new files is promoted after one was rolled back elsewhere", `${FIRST}; v2 A app=2 env=e2 @a fail=a; v2 app=2b env=e2 @b; v2 S R`, "v2(2b,e2) v2(2b,e2), exit 0"],
+  ["it is also promoted after its failed job was rerun", `${FIRST}; v2 app=2 env=e2 @a fail=a; v2 app=2b env=e2 @a; v2 S R`, "v2(2b,e2) v2(2b,e2), exit 0"],
   ["a second canary is promoted", `${FIRST}; v2 K app=2 @a; v3 K app=3 @a; v3 S R`, "v3(3,e1) v3(3,e1), exit 0"],
   ["a rebuilt canary is promoted", `${FIRST}; v2 K app=2 @a; v2 K app=2b @a; v2 S R`, "v2(2b,e1) v2(2b,e1), exit 0"],
   ["a canary that dropped a file is promoted", `${FIRST}; v2 app=2 drop=env @a; v2 S R`, "v2(2,) v2(2,), exit 0"],
@@ -43,6 +45,7 @@ const ENDS = [
 
   ["a canary's own secret is not promoted", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
   ["a canary's later secret is not promoted", `${FIRST}; v2 K app=2 @a; v2 K env=own @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
+  ["nor is one that repaired the canary", `${FIRST}; v2 app=2 env=e2 @a fail=a; v2 K env=own @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
   ["the successor of a canary's secret is not promoted", `${FIRST}; v1 K env=own @a; v2 app=2 env=own2 @a; v2 S R`, "v2(2,own2) v1(1,e1), exit 1"],
   ["a canary that always gets its own secret is not promoted", `${FIRST}; v2 app=2 env=own @a; v3 app=3 env=own2 @a; v3 S R`, "v3(3,own2) v1(1,e1), exit 1"],
   ["a secret that replaces one of the payload's two files is not promoted", `${FIRST}; v2 app=2 env=e2 @a; v2 K env=own @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
