@@ -46,3 +46,13 @@ for (const [situation, before, after, expected] of ENDS) {
     });
   }
 }
+
+Deno.test("With a leader on the last release, a host that only caught up takes an event's promotion", async () => {
+  const steps = parseSequence(`${FIRST}; join c; v2 K app=2 @a; ev v2 R`);
+  const player = new Player(["a", "b"], steps);
+  player.world.host(LEADER).installOld(await loadOldExecutable());
+  await player.start();
+  for (const step of steps) await player.play(step);
+  const { acts } = player;
+  equal(endText(acts.at(-1)), "v2(2,e1) v2(2,e1) v2(2,e1), retained v2", acts.map(actText).join("\n"));
+});

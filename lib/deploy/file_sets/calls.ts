@@ -23,8 +23,12 @@ export const FIND = {
   request: objectOf({ name: TEXT, version: TEXT, id: TEXT, revision: REVISION_FIELD }, ["id", "revision"]),
   /**
    * `match` is the set with the given `id`. Without an `id`, it is the set deployed at `revision`, and may be empty.
+   * With a `revision`, `takers` has the hosts that were sent files, as far as the member still knows them.
    */
-  reply: objectOf({ match: storedAs("placed", SENT_SET), sets: listOf(KNOWN_SET) }, ["match"]),
+  reply: objectOf({ match: storedAs("placed", SENT_SET), sets: listOf(KNOWN_SET), takers: listOf(TEXT) }, [
+    "match",
+    "takers",
+  ]),
 };
 export type FindRequest = Of<typeof FIND.request>;
 export type FindReply = Of<typeof FIND.reply>;

@@ -50,6 +50,7 @@ import { ValueSets } from "./value_sets.ts";
 /** A FIND reply lists this many of a version's newest sets, plus any older sets that the host still has. */
 const KNOWN_MAX = 8;
 const KNOWN_BYTES_MAX = 32_000;
+const TAKERS_BYTES_MAX = 4_000;
 const REJOIN_TRIES = 15;
 const REJOIN_PAUSE_MS = 2_000;
 
@@ -345,7 +346,13 @@ export class LocalSetManager {
 
   /** Answers {@linkcode FIND} with the file sets that this member knows. */
   #find({ name, version, id, revision }: FindRequest): FindReply {
-    const uses = usesOf(this.#options.records.markedRuns(name)).filter((use) => use.version === version);
+    const { records, serf } = this.#options;
+    const all = usesOf(records.markedRuns(name));
+    const uses = all.filter((use) => use.version === version);
+    const takers = records.releases.of(name).releases.flatMap(({ files, targets = [] }) =>
+      files ? targets : []
+    );
+    if (all.length > 0) takers.unshift(serf.localMember().name);
     const match = id === undefined
       ? this.#setAt(name, revision)
       : uses.findLast(({ set }) => set.id === id)?.set ?? this.#claims.claimed(id);
@@ -353,7 +360,12 @@ export class LocalSetManager {
       index < KNOWN_MAX || this.#hasWhole(set)
     )
       .map(({ set, stamp, isTakenBack }) => ({ set, stamp, isTakenBack, isWhole: this.#hasWhole(set) }));
-    return { ...match && { match }, sets: fitting(sets, KNOWN_BYTES_MAX) };
+    return {
+      ...match && { match },
+      sets: fitting(sets, KNOWN_BYTES_MAX),
+      ...revision &&
+        { takers: fitting([...new Set(takers)].filter((each) => serf.member(each)), TAKERS_BYTES_MAX) },
+    };
   }
 
   /** Answers {@linkcode CHANGES}. @returns an empty list if this host does not have both sets. */

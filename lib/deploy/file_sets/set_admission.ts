@@ -4,6 +4,7 @@ import { versionIn } from "../../retained/entry.ts";
 import { isOrdered, originOf } from "../../retained/revision.ts";
 import { fileFlags, filesText, rolloutCommandOrPattern, selectionFlags } from "../model/advised_command.ts";
 import { differingFiles, namesIn, type Origins, type SentSet } from "../model/origins.ts";
+import { byRevision } from "../model/release.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { versionText } from "../model/run_text.ts";
 import { selectByTags, type Tagged } from "../model/tag_filters.ts";
@@ -78,7 +79,7 @@ async function chooseOwnSet(
 ): Promise<SentSet | undefined> {
   const { name, version } = wanted;
   const finder = finderOf(local, name);
-  const [host, { match, known }] = await Promise.all([
+  const [host, { match, known, isCommon }] = await Promise.all([
     hostOf(local, name, finder),
     local.search.forEvent(wanted),
   ]);
@@ -92,12 +93,13 @@ async function chooseOwnSet(
     if (found !== undefined) candidates.push({ ...found, origins: await withOwnTags(local, found.origins) });
   }
   const { isRetained, retained } = local;
-  // A retained event has no set, because each host chooses its own. Only a set without origins gets the benefit of the
-  // doubt, because a new host cannot tell whom it was for.
+  // A retained event has no set, because each host chooses its own. A new host takes one that all hosts have, or one
+  // without origins, because it cannot tell whom that was for.
   const preferred = retained && originOf(retained.revision) === "rollout"
     ? retained.files
-    : isRetained && !match?.origins
-    ? match?.id
+    : isRetained && match &&
+        (!match.origins || candidates.some((each) => each.files === match.id && isCommon(each)))
+    ? match.id
     : undefined;
   const next = chooseSet(host, candidates, preferred);
   if (next === undefined) return undefined;
@@ -114,8 +116,16 @@ async function chooseOwnSet(
 }
 
 function finderOf({ records, retained, listOf }: AdmissionHost, name: string): OriginFinder {
-  const releases = records.releases.of(name).releases.map((each) => ({ ...each, ageMs: 0, isTarget: false }));
-  return new OriginFinder(releases, retained, listOf);
+  const { releases } = records.releases.of(name);
+  // A host has not heard of the releases that it caught up to.
+  const missed = records.markedRuns(name).flatMap(({ intent, revision, version = "", files, by, from }) =>
+    intent === "catch-up" && files && revision && originOf(revision) === "rollout" &&
+      !releases.some((each) => each.files === files)
+      ? { revision, version, files, by, from, retains: true }
+      : []
+  );
+  const all = [...releases, ...missed].sort(byRevision);
+  return new OriginFinder(all.map((each) => ({ ...each, ageMs: 0, isTarget: false })), retained, listOf);
 }
 
 function hostOf({ records, self }: AdmissionHost, name: string, finder: OriginFinder): Promise<HostFiles> {

@@ -10,6 +10,7 @@ import type { Cluster } from "../peers/cluster.ts";
 import type { PeerCall } from "../../peers/peer_calls.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./calls.ts";
 import { isEmptySet } from "./empty_set.ts";
+import { type Candidate, ungrantedFiles } from "./file_rule.ts";
 import { reusableSets } from "./set_policy.ts";
 
 /** How many members to ask in the first wave. Each later wave is twice as large. */
@@ -60,13 +61,25 @@ export class SetSearch {
     return [...replies.values()].find(isNamed)?.match;
   }
 
-  /** Finds the version's sets, and the one that another host has used for this deployment, if any. */
-  async forEvent(request: FindRequest): Promise<{ match: SentSet | undefined; known: KnownSet[] }> {
+  /**
+   * Finds the version's sets, and the one that another host has used for this deployment, if any. A set is _common_ if
+   * every known host that was ever sent files uses it for this version, or else was sent its files.
+   */
+  async forEvent(
+    request: FindRequest,
+  ): Promise<{ match: SentSet | undefined; known: KnownSet[]; isCommon(set: Candidate): boolean }> {
     const isEnough = (replies: readonly FindReply[]) =>
       replies.filter(({ sets }) => sets.length > 0).length >= REPLIES_ENOUGH &&
       reusableSets(knownIn(replies)).length > 0;
-    const replies = [...(await this.#ask(FIND, request, this.#members(), isEnough)).values()];
-    return { match: matchesIn(replies)[0], known: knownIn(replies) };
+    const replies = await this.#ask(FIND, request, this.#members(), isEnough);
+    const all = [...replies.values()];
+    const takers = [...new Set(all.flatMap(({ takers = [] }) => takers))];
+    const isCommon = ({ files, origins }: Candidate) =>
+      takers.every((member) => {
+        const last = replies.get(member)?.sets[0];
+        return last ? last.set.id === files : ungrantedFiles(member, origins).length === 0;
+      });
+    return { match: matchesIn(all)[0], known: knownIn(all), isCommon };
   }
 
   /** Asks every member which sets it knows for a version. */

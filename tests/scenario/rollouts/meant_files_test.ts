@@ -27,6 +27,7 @@ const ENDS = [
   ["nor does one that was down during the last release for all hosts", `v1 app=1 env=e1; down b; v2 K env=e2; up b; lose b; v2 K env=own @a; v3 K app=3`, "v2(1,own) none, exit 1"],
   ["a failed rollback of an update doesn't block the next rollback", `${FIRST}; v2 K @a; v2 K env=e2 @a; rb fail=a; rb v1`, "v1(1,e1) v1(1,e1), exit 0"],
   ["an event gives a rebuilt host no other group's set", `${GROUPS}; lose b; ev v1`, "v1(1,stage) none, exit 0"],
+  ["a retained event gives a rebuilt host no other group's set", `${GROUPS}; down b; ev v1 R; lose b`, "v1(1,stage) none, exit 0"],
 
   ["a canary is promoted", `${FIRST}; v2 K app=2 @a; v2 S R`, "v2(2,e1) v2(2,e1), exit 0"],
   ["a canary is promoted with -file", `${FIRST}; v2 K app=2 @a; v2 S R K app=2`, "v2(2,e1) v2(2,e1), exit 0"],
@@ -55,6 +56,9 @@ const ENDS = [
   ["a new host takes no canary's secret from a retained event", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; ev v2 R; join c`, "v2(2,own) v1(1,e1) none, exit 0"],
   ["nor from a later event", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; ev v2 R; join c; ev v2`, "v2(2,own) v1(1,e1) none, exit 0"],
   ["a new host takes a canary's code from a retained event", `${FIRST}; v2 K app=2 @a; ev v2 R; join c`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
+  ["a new host takes two files that a retained event has promoted", `${FIRST}; v2 app=2 env=e2 @a; ev v2 R; join c`, "v2(2,e2) v2(2,e2) v2(2,e2), exit 0"],
+  ["it takes files that went zone by zone before such an event", "v1 app=1 env=e1 @a; v1 app=1 env=e1 @b; ev v1 R; join c", "v1(1,e1) v1(1,e1) v1(1,e1), exit 0"],
+  ["it takes none while another group is down", `${GROUPS}; down b; ev v1 R; join c; up b`, "v1(1,stage) v1(1,prod) none, exit 0"],
   ["a canary's secret is not retained while the others are down", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; down b; v2 S R; up b`, "v2(2,own) v1(1,e1), exit 1"],
   ["an event doesn't let -keep-files carry over a canary's secret", `${GROUPS}; v2 app=2 env=own @a; ev v2; v2 K app=2b`, "v2(2,own) v1(1,prod), exit 1"],
   ["a new secret finishes a promotion that failed", `${FIRST}; v2 K app=2 @a; v2 fail=a; v2 K env=e2`, "v2(2,e2) v2(2,e2), exit 0"],

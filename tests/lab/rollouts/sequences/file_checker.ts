@@ -2,7 +2,7 @@
  * Detects a host that replaces, adds or removes a file although nobody meant that change for it. The checker knows only
  * the commands that were typed, and the files that each handler received.
  */
-import { type Act, isRefused, partsOf, type Run, type Version } from "./act.ts";
+import { type Act, type FleetState, isRefused, partsOf, type Run, type Version } from "./act.ts";
 import { isOrder, type Order } from "./notation.ts";
 
 const FILES = ["app", "env"] as const;
@@ -27,12 +27,14 @@ export class FileChecker {
   readonly #runs = new Map<string, PastRun[]>();
   /** The runs of all hosts, one list for each time that a host was built. */
   readonly #lives: PastRun[][] = [];
+  #hosts: FleetState = new Map();
   #index = 0;
 
   /** Call it for each step, in their order. @returns the violations. */
   judge(act: Act): string[] {
     const { step, runs } = act;
     const index = ++this.#index;
+    this.#hosts = act.after;
     if (step.kind === "lose") this.#runs.delete(step.words[0]!);
     if (isOrder(step) && !isRefused(act)) this.#commands.push(commandOf(act, step, index));
     return runs.flatMap((run) => {
@@ -49,7 +51,7 @@ export class FileChecker {
     const { host, version } = run;
     const own = this.#runs.get(host) ?? [];
     const had = own.at(-1);
-    if (had === undefined) return this.#isForNewHost(run, file);
+    if (had === undefined) return this.#isForNewHost(run, file) || this.#isCommon(run, file);
     if (had.version[file] === version[file]) return true;
     // After a failed run, the host may get back what has last worked.
     if (!had.hasSucceeded && workingOf(own)?.[file] === version[file]) return true;
@@ -84,6 +86,20 @@ export class FileChecker {
         command.order.kind !== "event" && selects(command, host) &&
         command.forward.some((each) => each[file] === version[file])
       );
+  }
+
+  /** After a retained event, a new host may also take a file that every host with files has, or was sent. */
+  #isCommon({ version }: Run, file: FileName): boolean {
+    const retainer = this.#commands.findLast(({ hasRetained }) => hasRetained);
+    if (retainer?.order.kind !== "event" || retainer.order.payload !== version.payload) return false;
+    const rollouts = this.#commands.filter(({ order }) => order.kind === "rollout");
+    return [...this.#hosts.keys()].every((host) => {
+      const own = this.#runs.get(host) ?? [];
+      const sent = rollouts.filter(({ act }) => act.selected.includes(host));
+      return own.length + sent.length === 0 ||
+        own.some((each) => each.version.text === version.text) ||
+        sent.some((each) => hasNamed(each, file, version));
+    });
   }
 
   /** A command that doesn't name the file may still ask for it by its payload. */
