@@ -1,5 +1,5 @@
 /** Refuses a rollout whose files are not meant for a host, and says how to continue. See also kept_files_refusal.ts. */
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { ENV_FILE, SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { listNames } from "../../base/human_text.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { type Candidate, type HostFiles, isGranted } from "../file_sets/file_rule.ts";
@@ -33,10 +33,11 @@ export function checkChanges(settings: Settings, targets: TargetFiles, changes: 
     const them = files.length === 1 ? "it" : "them";
     const sent = settings.namedFiles.length > 0 ? settings.namedFiles : changedFiles(changes);
     const keep = ["-keep-files", ...fileFlags([...sent, ...requiredFiles(settings, targets, changes)])];
+    const forApp = files.includes(ENV_FILE) ? `. For 'serf app', send an empty ${ENV_FILE} instead` : "";
     throw new Error(
       `This rollout lacks the ${filesText(files)}, which ${hosts} would lose. ` +
-        `To remove ${them}, add ${fileFlags(files, []).join(" ")}. ` +
-        `To keep ${them}, run: ${commandWith(settings, keep)}`,
+        `To keep ${them}, run \`${commandWith(settings, keep)}\`. ` +
+        `To remove ${them}, add ${fileFlags(files, []).join(" ")}${forApp}`,
     );
   }
   throw new Error(

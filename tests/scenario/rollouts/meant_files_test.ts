@@ -146,7 +146,7 @@ const lastQuotedCommand = (text) => /`(serf [^`]*)`$/.exec(text)[1];
 /** The refused sequence, its message, which of its commands is pasted, and the end. */
 // deno-fmt-ignore
 const REFUSALS = [
-  [`${FIRST}; v2 R app=2`, /lacks the file env, which a and b would lose\. To remove it, add -drop=env\./, lastCommand, "v2(2,e1) v2(2,e1), retained v2"],
+  [`${FIRST}; v2 R app=2`, /lacks the file env, which a and b would lose\. To keep it, .*\. To remove it, add -drop=env$/, quotedCommand, "v2(2,e1) v2(2,e1), retained v2"],
   [`${OWN}; v2 K app=2 @b; v2 S R`, /would change the file env on a, but were not sent there/, lastCommand, "v2(2,e1) v2(2,own), retained v1"],
   [`${OWN}; v2 K app=2 @b; v2 S R`, /Only files that all hosts have can be retained/, quotedCommand, "v2(2,new) v2(2,new), retained v2"],
   [`${FIRST}; v3 app=3 env=e2 @a; v2 app=2 env=e3 @a; v2 S R`, /To send your copies of the files app and env to b, run/, lastCommand, "v2(2,e3) v2(2,new), retained v1"],
@@ -156,7 +156,7 @@ const REFUSALS = [
   [`${FIRST}; v3 K app=2 @a; v2 K env=e2 @a; v2 S`, /To send your copy of the file app to b/, quotedCommand, "v2(2,e2) v2(2,new), retained v1"],
   [`${GROUPS}; lose b; v1 @b`, /To send your copies of the files app and env to b, run: serf rollout -node=b -file/, lastCommand, "v1(1,stage) v1(2,new), nothing retained"],
   [`${FIRST}; v2 R K app=2; v2 R K env=e2; v1`, /To send your copy of the file env to a and b/, lastCommand, "v1(2,new) v1(2,new), retained v2"],
-  ["v1 R app=1; v2 R app=1 env=e1; v1 R", /lacks the file env/, lastCommand, "v1(2,e1) v1(2,e1), retained v1"],
+  ["v1 R app=1; v2 R app=1 env=e1; v1 R", /lacks the file env/, quotedCommand, "v1(2,e1) v1(2,e1), retained v1"],
   [`${OWN}; v1 R`, /only one set can be retained: 'v1@\w+' on a; 'v1@\w+' on b/, lastCommand, "v1(1,new) v1(1,new), retained v1"],
   [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1`, /would undo a separate update of the file env on a and b/, lastCommand, "v1(1,e2) v1(1,e2), retained v1"],
   [`${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1`, /To restore all the old files/, quotedCommand, "v1(1,e1) v1(1,e1), retained v1"],
