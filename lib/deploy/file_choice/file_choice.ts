@@ -174,9 +174,10 @@ async function reuseSets(
   const candidates = (await Promise.all(described)).filter((each) => each !== undefined);
   if (candidates.length === 0) return [];
   const choose = (host: HostFiles) => chooseSet(host, candidates, value?.files)!;
-  // A new host goes along with the others.
-  const withFiles = hosts.filter(({ present }) => present);
-  const choices = (withFiles.length > 0 ? withFiles : hosts).map((host) => ({ host, next: choose(host) }));
+  const all = hosts.map((host) => ({ host, next: choose(host) }));
+  const withFiles = all.filter(({ host }) => host.present);
+  // A new host goes along with the others, if they agree.
+  const choices = new Set(withFiles.map(({ next }) => next)).size === 1 ? withFiles : all;
   const distinct = [...new Set(choices.map(({ next }) => next))];
   const stays = dropped.find((file) => distinct.some(({ origins }) => namesIn(origins).includes(file)));
   if (stays !== undefined) {

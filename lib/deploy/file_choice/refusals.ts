@@ -120,7 +120,7 @@ function sendText(names: readonly string[], choices: readonly Choice[]): string 
 
 /** The files that the hosts would receive. */
 function changedFiles(changes: readonly Choice[]): string[] {
-  const names = changes.flatMap(({ host: { former, present = former }, next: { origins } }) =>
+  const names = changes.flatMap(({ host: { present }, next: { origins } }) =>
     present ? differingFiles(present, origins).filter((name) => namesIn(origins).includes(name)) : []
   );
   return [...new Set(names)];

@@ -1,13 +1,20 @@
 /** Collects which files a command's live targets have, so that the leader can apply the rule of file_rule.ts early. */
 import type { Base } from "../file_sets/command_upload.ts";
-import { type Candidate, type HostFiles, ungrantedFiles } from "../file_sets/file_rule.ts";
+import type { Candidate, HostFiles } from "../file_sets/file_rule.ts";
 import { OriginFinder } from "../file_sets/origin_finder.ts";
+import { askMember } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { inheritedOrigins } from "../model/inherited_origins.ts";
 import type { Origins } from "../model/origins.ts";
 import type { KnownRelease, PastRun } from "../model/release.ts";
 import { identityOf } from "../model/version_identity.ts";
-import { type DeploymentHistory, isForAllHosts, isRunning, releasesOf } from "../rollback/history.ts";
+import {
+  type DeploymentHistory,
+  isForAllHosts,
+  isRunning,
+  type MemberHistory,
+  releasesOf,
+} from "../rollback/history.ts";
 
 export class TargetFiles {
   readonly history: DeploymentHistory;
@@ -17,6 +24,7 @@ export class TargetFiles {
   readonly releases: readonly KnownRelease[];
   readonly #leader: LeaderContext;
   readonly #finder: OriginFinder;
+  readonly #runs: readonly PastRun[];
 
   static async of(leader: LeaderContext, history: DeploymentHistory): Promise<TargetFiles> {
     const { name, value } = history;
@@ -24,12 +32,16 @@ export class TargetFiles {
     const hosts = [...history.hosts.values()].filter(({ takesFiles }) => takesFiles)
       .map(({ member, runs }) => finder.host(member, runs.filter(({ wasCurrent }) => !wasCurrent)));
     const live = new TargetFiles(leader, history, finder, await Promise.all(hosts));
-    return new TargetFiles(
-      leader,
-      history,
-      finder,
-      await Promise.all(live.hosts.map((host) => live.#withFormer(host))),
+    const all = await Promise.all(live.hosts.map((host) => live.#withFormer(host)));
+    // Only the hosts of a group know what they were sent, and the command may not have selected them.
+    const unasked = history.away.filter((member) =>
+      all.some(({ former }) => former?.group?.includes(member))
     );
+    const told = await leader.cluster.calls.askEach(
+      unasked,
+      (member) => askMember(leader, member, name, undefined),
+    );
+    return new TargetFiles(leader, history, finder, all, [...told.values()]);
   }
 
   private constructor(
@@ -37,11 +49,13 @@ export class TargetFiles {
     history: DeploymentHistory,
     finder: OriginFinder,
     hosts: readonly HostFiles[],
+    unselected: readonly MemberHistory[] = [],
   ) {
     this.history = history;
     this.hosts = hosts;
     this.#leader = leader;
     this.#finder = finder;
+    this.#runs = [...history.hosts.values(), ...history.others, ...unselected].flatMap(({ runs }) => runs);
     // A rollout's own release is known by the time of its turn.
     this.releases = releasesOf(history).filter((release) => !isRunning(history, release));
   }
@@ -65,21 +79,19 @@ export class TargetFiles {
     return inheritedOrigins(contents, all.filter((each) => each !== undefined));
   }
 
-  /** A host without files is not new if the targets have other files than the hosts of its last release were sent. */
+  /** A host without files may have been rebuilt, or may belong with other hosts than a canary. */
   async #withFormer(host: HostFiles): Promise<HostFiles> {
     if (host.present !== undefined) return host;
     const covering = this.releases.filter(({ files, targets, isSelection, hasSucceeded }) =>
       files && (targets?.includes(host.member) || isSelection === false && hasSucceeded)
     );
-    const [last, good] = [covering.at(-1), covering.findLast(({ hasSucceeded }) => hasSucceeded)];
-    const release = last && this.#isApart(last)
-      ? last
-      : good && this.#hasDiverged(good, host.member)
-      ? good
-      : undefined;
+    const isApart = covering.length > 0 && this.#isApart(covering.at(-1)!);
+    const release = covering.findLast(({ hasSucceeded }) => isApart || hasSucceeded);
     if (release === undefined) return host;
-    const set = await this.describe({ ...identityOf(release), holder: "" });
-    return { ...host, former: set?.origins ?? { files: [], grants: [] }, formerAt: release.revision.stamp };
+    const { origins = { files: [], grants: [] } } =
+      await this.describe({ ...identityOf(release), holder: "" }) ?? {};
+    const group = isApart ? undefined : this.#groupOf(release, host.member);
+    return { ...host, former: { origins, stamp: release.revision.stamp, group } };
   }
 
   /** True if the release was for none of the targets that have files. */
@@ -88,19 +100,16 @@ export class TargetFiles {
       !this.hosts.some(({ member, present }) => present && release.targets?.includes(member));
   }
 
-  /** True if every target with files has one that was not sent to all the remaining hosts of the release. */
-  #hasDiverged({ targets = [] }: KnownRelease, rebuilt: string): boolean {
-    const { hosts, away } = this.history;
-    const group = targets.filter((member) => hosts.has(member) || away.includes(member));
+  /** The remaining hosts of a release. */
+  #groupOf({ targets }: KnownRelease, rebuilt: string): string[] {
+    const { hosts, others, away, selected } = this.history;
+    // A large release lists no targets, and the hosts that a filter selects may all be canaries.
+    if (targets === undefined) {
+      return selected ? [rebuilt] : this.hosts.flatMap(({ member, present }) => present ? member : []);
+    }
+    const known = new Set([...hosts.keys(), ...others.map(({ member }) => member), ...away]);
     // The release does not list a host that was down at the time.
-    if (this.releases.some(({ targets }) => targets?.includes(rebuilt))) group.push(rebuilt);
-    const sets = [...new Map(this.hosts.map(({ runs, present }) => [runs.at(-1)?.files, present])).values()]
-      .flatMap((present) => present ? this.complete(present, [present]) : []);
-    return sets.length > 0 &&
-      sets.every((set) => group.some((member) => ungrantedFiles(member, set).length > 0));
-  }
-
-  get #runs(): PastRun[] {
-    return [...this.history.hosts.values(), ...this.history.others].flatMap(({ runs }) => runs);
+    const wasTarget = this.releases.some(({ targets }) => targets?.includes(rebuilt));
+    return [...targets.filter((member) => known.has(member)), ...wasTarget ? [rebuilt] : []];
   }
 }

@@ -29,13 +29,15 @@ export interface HostFiles {
   /** The files of the last run, and of the last successful run. Undefined if that run had none. */
   readonly present: Origins | undefined;
   readonly working: Origins | undefined;
-  /**
-   * For a host without files that was once sent a set of its own, and has lost it or never ran it: what the leader knows
-   * of that set.
-   */
-  readonly former?: Origins;
-  /** The stamp of that set's release. */
-  readonly formerAt?: number;
+  /** For a host without files: what the leader knows of the last release that covered it. */
+  readonly former?: FormerRelease;
+}
+
+interface FormerRelease {
+  readonly origins: Origins;
+  readonly stamp: number;
+  /** The host also takes any file that was sent to all of these hosts. Undefined if it belongs to another group. */
+  readonly group: readonly string[] | undefined;
 }
 
 /** A version with files. */
@@ -48,17 +50,29 @@ export interface Candidate extends VersionIdentity {
  * @param meant the grants of the command that is running, which has selected the host. Undefined for a catch-up.
  */
 export function unmeantFiles(host: HostFiles, next: Candidate, meant?: readonly Grant[]): string[] {
-  const { member, runs, former, present = former, working } = host;
-  if (present === undefined) {
-    const isSent = ({ kind, names }: Grant, name: string) =>
-      names.includes(name) &&
-      (kind === "named" || kind === "promoted" && isOnlyCode(next.origins, name, next.version));
-    return withheldFiles(member, next.origins).filter((name) => !meant?.some((grant) => isSent(grant, name)));
-  }
+  const { member, former, present } = host;
+  if (present !== undefined) return unmeantChanges(host, next, meant);
+  const isSent = ({ kind, names }: Grant, name: string) =>
+    names.includes(name) &&
+    (kind === "named" || kind === "promoted" && isOnlyCode(next.origins, name, next.version));
+  const withheld = withheldFiles(member, next.origins).filter((name) =>
+    !meant?.some((grant) => isSent(grant, name))
+  );
+  const changes = former ? unmeantChanges({ ...host, present: former.origins }, next, meant) : [];
+  const isCommon = (name: string) =>
+    former?.group?.every((each) => isGranted(next.origins.grants, name, each));
+  return namesIn(next.origins).filter((name) =>
+    withheld.includes(name) || changes.includes(name) && !isCommon(name)
+  );
+}
+
+function unmeantChanges(host: HostFiles, next: Candidate, meant: readonly Grant[] = []): string[] {
+  const { runs, former, working } = host;
+  const present = host.present!;
   const last = runs.at(-1);
   const grants = [
-    ...(meant ?? []).map(({ hosts: _, ...grant }) => grant),
-    ...next.origins.grants.filter(({ stamp }) => stamp > (host.formerAt ?? stampOf(last))),
+    ...meant.map(({ hosts: _, ...grant }) => grant),
+    ...next.origins.grants.filter(({ stamp }) => stamp > (former?.stamp ?? stampOf(last))),
   ];
   const renamed = [...renamedArchives(present, next.origins).values()];
   // A failed run has not removed the files that it lacks, and no longer counts at all once it is rolled back.
@@ -66,9 +80,8 @@ export function unmeantFiles(host: HostFiles, next: Candidate, meant?: readonly 
     working !== undefined && lineageOf(working, name).key === lineageOf(next.origins, name).key &&
     (last?.isTakenBack || lineageOf(present, name).key === ABSENT);
   return differingFiles(present, next.origins).filter((name) =>
-    (former === undefined || namesIn(next.origins).includes(name)) &&
     name !== SIGNATURE_FILE && !renamed.includes(name) && !isRegained(name) &&
-    !grants.some((grant) => allows(grant, { ...host, present }, next, name))
+    !grants.some((grant) => allows(grant, host, next, name))
   );
 }
 
@@ -184,7 +197,21 @@ export function chooseSet(
     host.present === undefined
       ? next.files === preferred || foreignFiles(host.member, next).length === 0
       : unmeantFiles(host, next, own ? [] : reuseGrants(next)).length === 0;
-  return candidates.find((each) => each !== own && isMeant(each)) ?? own ?? candidates[0];
+  const usable = candidates.filter((each) =>
+    each.files === preferred || ungrantedFiles(host.member, each.origins).length === 0 ||
+    !candidates.some((other) => replacesCode(other, each))
+  );
+  return usable.find((each) => each !== own && isMeant(each)) ?? own ?? usable[0];
+}
+
+/** True if a later set of the same payload has replaced some of a set's code, as a corrected build does. */
+function replacesCode(later: Candidate, earlier: Candidate): boolean {
+  const codeIn = ({ version, origins }: Candidate) =>
+    origins.files.filter(({ name, codeOf }) => codeOf === version && name !== SIGNATURE_FILE);
+  const code = codeIn(earlier);
+  return codeIn(later).some(({ codeAt, updatedAt = 0 }) =>
+    code.some((file) => file.codeAt === codeAt) && code.every((file) => (file.updatedAt ?? 0) < updatedAt)
+  );
 }
 
 function stampOf(run: FileRun | undefined): number {

@@ -27,6 +27,8 @@ const ENDS = [
   ["nor does one that was down during the last release for all hosts", `v1 app=1 env=e1; down b; v2 K env=e2; up b; lose b; v2 K env=own @a; v3 K app=3`, "v2(1,own) none, exit 1"],
   ["a failed rollback of an update doesn't block the next rollback", `${FIRST}; v2 K @a; v2 K env=e2 @a; rb fail=a; rb v1`, "v1(1,e1) v1(1,e1), exit 0"],
   ["an event gives a rebuilt host no other group's set", `${GROUPS}; lose b; ev v1`, "v1(1,stage) none, exit 0"],
+  ["a rebuilt host gets neither of two other groups' sets", "v1 app=1 env=prod @c; v1 app=1 env=qa @b; v1 app=1 env=stage @a; lose c; v1", "v1(1,stage) v1(1,qa) none, exit 1"],
+  ["it finds its own among them", "v1 app=1 env=prod @b,c; v1 app=1 env=stage @a; lose c; v1", "v1(1,stage) v1(1,prod) v1(1,prod), exit 0"],
   ["a retained event gives a rebuilt host no other group's set", `${GROUPS}; down b; ev v1 R; lose b`, "v1(1,stage) none, exit 0"],
 
   ["a canary is promoted", `${FIRST}; v2 K app=2 @a; v2 S R`, "v2(2,e1) v2(2,e1), exit 0"],
@@ -51,6 +53,9 @@ const ENDS = [
   ["a canary that always gets its own secret is not promoted", `${FIRST}; v2 app=2 env=own @a; v3 app=3 env=own2 @a; v3 S R`, "v3(3,own2) v1(1,e1), exit 1"],
   ["a secret that replaces one of the payload's two files is not promoted", `${FIRST}; v2 app=2 env=e2 @a; v2 K env=own @a; v2 S R`, "v2(2,own) v1(1,e1), exit 1"],
   ["a secret that came with an earlier payload is not promoted", `${FIRST}; v2 K env=own @a; v3 K app=3 @a; v3 S R`, "v3(3,own) v1(1,e1), exit 1"],
+  ["a build that the canary has replaced is not promoted", `${FIRST}; v2 app=2 env=e2 @a; v2 K app=2b @a; v2 @b`, "v2(2b,e2) v1(1,e1), exit 1"],
+  ["nor does an event promote it", `${FIRST}; v2 app=2 env=typo @a; v2 K env=e2 @a; ev v2`, "v2(2,e2) v1(1,e1), exit 0"],
+  ["nor does a new host get it", `${FIRST}; v2 K app=2 @a; v2 app=2b env=own @a; join c; ev v2`, "v2(2b,own) v1(1,e1) v1(1,e1), exit 0"],
   ["a second group's secret is not promoted", `${FIRST}; v2 K app=2 @a; v2 app=2 env=own @b; v2 S @a,b,c`, "v2(2,e1) v2(2,own) v2(2,e1), exit 0"],
   ["nor is it promoted while the canary is down", `${FIRST}; v2 K app=2 @a; down a; v2 app=2 env=own @b; v2 @c`, "v2(2,own) v1(1,e1), exit 1"],
   ["a new host takes no canary's secret from a retained event", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; ev v2 R; join c`, "v2(2,own) v1(1,e1) none, exit 0"],
@@ -59,6 +64,7 @@ const ENDS = [
   ["a new host takes two files that a retained event has promoted", `${FIRST}; v2 app=2 env=e2 @a; ev v2 R; join c`, "v2(2,e2) v2(2,e2) v2(2,e2), exit 0"],
   ["it takes files that went zone by zone before such an event", "v1 app=1 env=e1 @a; v1 app=1 env=e1 @b; ev v1 R; join c", "v1(1,e1) v1(1,e1) v1(1,e1), exit 0"],
   ["it takes none while another group is down", `${GROUPS}; down b; ev v1 R; join c; up b`, "v1(1,stage) v1(1,prod) none, exit 0"],
+  ["a new host that is selected alone takes no canary's secret", "v1 app=1 env=prod; v1 K env=own @a; v2 K app=2 @a; join c; v2 @c", "v2(2,own) v1(1,prod) none, exit 1"],
   ["a canary's secret is not retained while the others are down", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; down b; v2 S R; up b`, "v2(2,own) v1(1,e1), exit 1"],
   ["an event doesn't let -keep-files carry over a canary's secret", `${GROUPS}; v2 app=2 env=own @a; ev v2; v2 K app=2b`, "v2(2,own) v1(1,prod), exit 1"],
   ["a new secret finishes a promotion that failed", `${FIRST}; v2 K app=2 @a; v2 fail=a; v2 K env=e2`, "v2(2,e2) v2(2,e2), exit 0"],
@@ -106,6 +112,7 @@ const ENDS = [
   ["a new host takes the retained set", `${FIRST}; v2 R K app=2 @a,b; join c`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
   ["a new host keeps a secret that went zone by zone", "v1 app=1 env=e1; v1 K env=e2 @a; v1 K env=e2 @b; join c; v2 K app=2", "v2(2,e2) v2(2,e2) v2(2,e2), exit 0"],
   ["a new host takes a promotion", "v1 app=1 env=e1; v2 K app=2 @a; join c; v2 S", "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
+  ["it takes both if it is selected alone", "v1 app=1 env=e1; v1 K env=e2 @a; v1 K env=e2 @b; v2 K app=2 @a; join c; v2 @c", "v2(2,e2) v1(1,e2) v2(2,e2), exit 0"],
   ["a new host takes a rollout that selects it", "v1 app=1 env=e1 @a; v1 @b", "v1(1,e1) v1(1,e1), exit 0"],
 
   ["-drop removes a file", `${FIRST}; v2 R app=2 drop=env`, "v2(2,) v2(2,), exit 0"],
@@ -151,7 +158,7 @@ const REFUSALS = [
   [`${OWN}; v2 K app=2 @b; v2 S R`, /Only files that all hosts have can be retained/, quotedCommand, "v2(2,new) v2(2,new), retained v2"],
   [`${FIRST}; v3 app=3 env=e2 @a; v2 app=2 env=e3 @a; v2 S R`, /To send your copies of the files app and env to b, run/, lastCommand, "v2(2,e3) v2(2,new), retained v1"],
   [`${FIRST}; v3 K app=2 @a; v2 app=2 env=e2 @a; v2 S`, /To send your copy of the file app to b, run/, quotedCommand, "v2(2,e2) v2(2,new), retained v1"],
-  [`${FIRST}; v2 app=2 env=e2 @a; v2 K env=own @a; v2 S R`, /only one set can be retained/, lastCommand, "v2(2,new) v2(2,new), retained v2"],
+  [`${FIRST}; v2 app=2 env=e2 @a; v2 K env=own @a; v2 S R`, /Only files that all hosts have can be retained/, quotedCommand, "v2(2,new) v2(2,new), retained v2"],
   [`${GROUPS}; v2 app=2 env=own @a; v2 S`, /To leave the file env unchanged there/, lastQuotedCommand, "v2(2,own) v2(2,prod), nothing retained"],
   [`${FIRST}; v3 K app=2 @a; v2 K env=e2 @a; v2 S`, /To send your copy of the file app to b/, quotedCommand, "v2(2,e2) v2(2,new), retained v1"],
   [`${GROUPS}; lose b; v1 @b`, /To send your copies of the files app and env to b, run: serf rollout -node=b -file/, lastCommand, "v1(1,stage) v1(2,new), nothing retained"],
@@ -199,6 +206,22 @@ Deno.test("A host that a rollback spares doesn't count as a failure, and its mes
   const line = act.output.find((each) => each.startsWith("b "));
   match(line, /FAILED .* it must not get the files app and env of 'v1@\w+'/);
   match(await paste(player, quotedCommand(line), { app: "1", env: "prod" }), /^v1\(1,stage\) v1\(1,prod\) /);
+});
+
+Deno.test("A new host takes no canary's secret after a release with too many targets to list", async () => {
+  const hosts = ["a", ...Array.from({ length: 8 }, (_, index) => `${"long".repeat(14)}${index}`)];
+  const { act, story } = await play(
+    "v1 app=1 env=prod; v1 K env=own @a; v2 K app=2 @a; join c; v2 @c",
+    hosts,
+  );
+  ok(isRefused(act), story);
+});
+
+Deno.test("A message about a missing .env doesn't suggest -drop for 'serf app'", async () => {
+  const { player } = await play("v1 app=1");
+  await paste(player, "rollout -file=app -file=.env deploy v2", { app: "2", ".env": "A=1" });
+  const { output } = await player.world.run(player.world.hosts[0], "rollout -file=app deploy v3");
+  match(output, /To keep it, run .* For 'serf app', send an empty \.env instead$/m);
 });
 
 Deno.test("A -tag filter selects a host that the cluster has forgotten, if the host has the tag", async () => {
