@@ -152,17 +152,26 @@ function withheldFiles(member: string, origins: Origins): string[] {
   });
 }
 
+/** The files that count for separate updates. A rollback whose run failed has kept or undone them all the same. */
+export function standingFiles(
+  { runs, present, working }: HostFiles,
+): { run: FileRun; origins: Origins } | undefined {
+  const good = runs.findLast(({ state }) => state === "ok");
+  if (working === undefined) return undefined;
+  return good!.isTakenBack && present
+    ? { run: runs.at(-1)!, origins: present }
+    : { run: good!, origins: working };
+}
+
 /** The files that were updated separately since an earlier version, and that going back to it would change again. */
-export function undoneUpdates({ runs, present, working }: HostFiles, earlier: Candidate): string[] {
-  if (working === undefined) return [];
-  // A rollback whose run failed has undone its updates all the same.
-  const isTakenBack = runs.findLast(({ state }) => state === "ok")?.isTakenBack;
-  const remaining = differingFiles(isTakenBack && present || working, earlier.origins);
-  const run = runs.findLast(({ files }) => files === earlier.files);
+export function undoneUpdates(host: HostFiles, earlier: Candidate): string[] {
+  const own = standingFiles(host)?.origins;
+  if (own === undefined) return [];
+  const run = host.runs.findLast(({ files }) => files === earlier.files);
   const since = run ? stampOf(run) : Math.max(0, ...earlier.origins.files.map(({ codeAt }) => codeAt));
-  return differingFiles(working, earlier.origins).filter((name) => {
-    const { codeAt, updatedAt = 0 } = lineageOf(working, name);
-    return name !== SIGNATURE_FILE && remaining.includes(name) && updatedAt > since && codeAt <= since;
+  return differingFiles(own, earlier.origins).filter((name) => {
+    const { codeAt, updatedAt = 0 } = lineageOf(own, name);
+    return name !== SIGNATURE_FILE && updatedAt > since && codeAt <= since;
   });
 }
 

@@ -8,7 +8,7 @@ import { hasWholeSet } from "../file_choice/file_plan.ts";
 import { exceptionsOf } from "../file_choice/new_origins.ts";
 import { TargetFiles } from "../file_choice/target_files.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
-import { type Candidate, type HostFiles, undoneUpdates } from "../file_sets/file_rule.ts";
+import { type Candidate, type HostFiles, standingFiles, undoneUpdates } from "../file_sets/file_rule.ts";
 import { contentsOf } from "../file_sets/origin_finder.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { filesText, rollbackToCommand, type Selection } from "../model/advised_command.ts";
@@ -18,8 +18,8 @@ import type { Settings } from "../model/request.ts";
 import { distinct, identityOf, labelOf, type VersionIdentity } from "../model/version_identity.ts";
 import { earlierVersions } from "../rollback/alternatives.ts";
 import { FilesGone } from "../rollback/gone_files.ts";
-import { type DeploymentHistory, quoted } from "../rollback/history.ts";
-import { reasonsToAvoid } from "../rollback/outcomes.ts";
+import { type DeploymentHistory, quoted, undoneBy } from "../rollback/history.ts";
+import { reasonsToAvoid, rollbacksOf } from "../rollback/outcomes.ts";
 import { RollbackRule } from "../rollback/rollback_rule.ts";
 import type { Routes } from "../rollback/routes.ts";
 
@@ -65,10 +65,16 @@ export class RollbackFiles {
   ): Promise<{ mark: RollbackMark; files: Partial<Settings> }> {
     const { settings, mark, word } = asked;
     const groups = await this.#groups(routes.destinations, settings.keepFiles);
-    // A plain rollback is asked to undo the updates among its releases.
-    const since = word === undefined && !settings.keepFiles ? mark.since?.stamp ?? 0 : undefined;
+    const { history } = this.#targets;
+    const wasKept = undoneBy(history, mark).some((each) =>
+      rollbacksOf(history, each).some(({ mark, hasSelected }) =>
+        mark.instead && history.hosts.keys().some(hasSelected)
+      )
+    );
+    // A plain rollback is asked to undo the updates among its releases, unless an earlier attempt has kept them.
+    const since = word === undefined && !settings.keepFiles && !wasKept ? mark.since?.stamp ?? 0 : undefined;
     const isUnasked = (host: HostFiles, name: string) =>
-      lineageOf(host.working!, name).updatedAt! < (since ?? Infinity);
+      lineageOf(standingFiles(host)!.origins, name).updatedAt! < (since ?? Infinity);
     const [first] = groups.filter(({ hosts, updates }) => updates.some((name) => isUnasked(hosts[0]!, name)));
     const isWhole = settings.isAutomatic || !settings.keepFiles && word !== restoredBy(mark)?.version;
     const main = routes.main.files ? await this.#targets.describe({ ...routes.main, holder: "" }) : undefined;
@@ -123,7 +129,7 @@ export class RollbackFiles {
     const { history, releases } = this.#targets;
     for (const { hosts, version, updates } of groups.filter(({ updates }) => updates.length > 0)) {
       const members = hosts.map(({ member }) => member);
-      const kept = withUpdates(version.origins, hosts[0]!.working!, updates);
+      const kept = withUpdates(version.origins, standingFiles(hosts[0]!)!.origins, updates);
       for (const set of distinct(releases.map(identityOf))) {
         if (set.version !== version.version || reasonsToAvoid(history, set, members).length === 0) continue;
         const bad = await this.#targets.describe({ ...set, holder: "" });
@@ -148,7 +154,9 @@ export class RollbackFiles {
     const groups = Map.groupBy(
       single,
       ({ host, version, updates }) =>
-        `${version.files} ${updates.map((name) => `${name} ${lineageOf(host.working!, name).key}`)}`,
+        `${version.files} ${
+          updates.map((name) => `${name} ${lineageOf(standingFiles(host)!.origins, name).key}`)
+        }`,
     );
     return Array.from(groups.values(), (same) => ({ ...same[0]!, hosts: same.map(({ host }) => host) }));
   }
@@ -160,8 +168,9 @@ export class RollbackFiles {
     { hosts, version: earlier, updates }: Group,
   ): Promise<{ set: Candidate; from: string }> {
     const { files } = this.#leader;
-    const { member: holder, runs, working } = hosts[0]!;
-    const present = identityOf(runs.findLast(({ state }) => state === "ok")!);
+    const holder = hosts[0]!.member;
+    const standing = standingFiles(hosts[0]!)!;
+    const present = identityOf(standing.run);
     const [old, updated] = await Promise.all(
       [earlier, present].map((set) => files.listOf(name, { ...set, holder })),
     );
@@ -205,7 +214,7 @@ export class RollbackFiles {
     const hosts = listNames(affected.flatMap(({ hosts }) => hosts.map(({ member }) => member)));
     const { version: main, hosts: [{ runs }] } = affected[0]! as Group & { hosts: [HostFiles] };
     const commands = (keepsFiles: boolean) => commandsFor(groups, settings, word, keepsFiles);
-    if (word === undefined && main.version === runs.at(-1)!.version) {
+    if (settings.keepFiles && word === undefined && main.version === runs.at(-1)!.version) {
       const earlier = earlierVersions(history).find(({ version }) => version !== main.version);
       const command = earlier &&
         rollbackToCommand(settings.name, settings, labelOf(earlier, earlierVersions(history)), [
