@@ -1,4 +1,5 @@
 /** Collects which files a command's live targets have, so that the leader can apply the rule of file_rule.ts early. */
+import { peersOf } from "../../peers/roster.ts";
 import type { Base } from "../file_sets/command_upload.ts";
 import type { Candidate, HostFiles } from "../file_sets/file_rule.ts";
 import { OriginFinder } from "../file_sets/origin_finder.ts";
@@ -34,7 +35,8 @@ export class TargetFiles {
     const live = new TargetFiles(leader, history, finder, await Promise.all(hosts));
     const all = await Promise.all(live.hosts.map((host) => live.#withFormer(host)));
     // Only the hosts of a group know what they were sent, and the command may not have selected them.
-    const unasked = history.away.filter((member) =>
+    const unasked = peersOf(leader.cluster.roster).filter((member) =>
+      history.away.includes(member) && !history.absent.includes(member) &&
       all.some(({ former }) => former?.group?.includes(member))
     );
     const told = await leader.cluster.calls.askEach(
