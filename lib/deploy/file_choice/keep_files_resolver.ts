@@ -161,12 +161,14 @@ export class KeepFilesResolver {
   #candidates(
     { retained }: LeaderContext,
     fleet: Fleet,
-    { name, hosts }: DeploymentHistory,
+    { name, hosts, unanswered }: DeploymentHistory,
   ): Pick<BaseOptions, "good" | "candidates"> {
     const takers = fleet.members.targets.filter((member) => fleet.facts.get(member)?.takesFiles);
     const answers = new Map(takers.map((member) => [member, goodBaseOf(fleet, member, hosts.get(member))]));
     const good = [...answers.values()].filter((answer) => typeof answer !== "string");
-    const unknown = takers.filter((member) => answers.get(member) === "unknown");
+    const unknown = [
+      ...new Set([...takers.filter((member) => answers.get(member) === "unknown"), ...unanswered]),
+    ];
     const value = retained.table.valueOf(name);
     if (good.length === 0 && unknown.length > 0) throw new Error(unknownFilesText(unknown, value));
     const withValue = good.filter((base) =>
@@ -291,7 +293,7 @@ function runningBase({ hosts }: DeploymentHistory, expected: VersionIdentity): B
 function unknownFilesText(members: readonly string[], value: RetainedEntry | undefined): string {
   const text = `The files of ${listNames(members)} are not known yet`;
   if (value === undefined || originOf(value.revision) === "rollout") {
-    return `${text}. Check 'serf doctor', then try again`;
+    return `${text}. Check 'serf doctor', then try again. Or pass all files without -keep-files`;
   }
   return `${text}, because an event retained ${quoted(identityOf(versionIn(value)))}. ` +
     "Pass all files without -keep-files. " +

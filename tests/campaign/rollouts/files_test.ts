@@ -9,3 +9,7 @@ Deno.test("No handler gets a wrong or partial file in random fleets", async () =
     "files",
   );
 });
+
+Deno.test("-keep-files is refused if only a new host answers", async () => {
+  await assertSeeds(830_122, 1, [], "files");
+});
