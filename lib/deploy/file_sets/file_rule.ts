@@ -100,10 +100,14 @@ function allows(grant: Grant, host: HostFiles, next: Candidate, name: string): b
     return covers(grant, member) && codeOf !== version && [present, working].some(isReplaced);
   }
   const hasRun = id !== undefined && runs.some((run) => run.files === id);
-  const wasGranted = isGranted(next.origins.grants, name, member);
+  const isCode = isOnlyCode(present!, name, version);
+  // A promotion that the host has missed replaces only what it replaced on the canary, or another payload's code.
+  const isMissed = ({ kind, stamp }: Grant) =>
+    kind === "promoted" && undoes === undefined && !isCode &&
+    stamp > (host.former?.stamp ?? stampOf(runs.at(-1)));
+  const wasGranted = isGranted(next.origins.grants.filter((each) => !isMissed(each)), name, member);
   const wasSent = covers(grant, member) || wasGranted;
-  const isOwn = limitedFiles(present!).some((file) => file.name === name) &&
-    !isOnlyCode(present!, name, version);
+  const isOwn = limitedFiles(present!).some((file) => file.name === name) && !isCode;
   const isMeant = undoes === undefined
     ? covers(grant, member) && (hasRun || id !== undefined && wasGranted && !isOwn)
     : runs.findLast(({ state }) => state === "ok")?.files === id ||
@@ -177,7 +181,9 @@ export function undoneUpdates(host: HostFiles, earlier: Candidate): string[] {
 
 /** The grants of a rollout or event that names no files, and therefore reuses a set of its payload. */
 export function reuseGrants({ version, files: id, origins }: Candidate): Grant[] {
-  const code = origins.files.filter(({ codeOf }) => codeOf === version).map(({ name }) => name);
+  const code = origins.files.filter(({ name, codeOf, replaces }) =>
+    codeOf === version && (replaces.length > 0 || isOnlyCode(origins, name, version))
+  ).map(({ name }) => name);
   return [
     { kind: "promoted", names: code, stamp: 0 },
     { kind: "restored", names: namesIn(origins), stamp: 0, id },

@@ -66,6 +66,8 @@ const ENDS = [
   ["it takes none while another group is down", `${GROUPS}; down b; ev v1 R; join c; up b`, "v1(1,stage) v1(1,prod) none, exit 0"],
   ["a new host that is selected alone takes no canary's secret", "v1 app=1 env=prod; v1 K env=own @a; v2 K app=2 @a; join c; v2 @c", "v2(2,own) v1(1,prod) none, exit 1"],
   ["a canary's secret is not retained while the others are down", `${FIRST}; v1 K env=own @a; v2 K app=2 @a; down b; v2 S R; up b`, "v2(2,own) v1(1,e1), exit 1"],
+  ["nor is one that replaced one of the payload's two files", `${FIRST}; v2 app=2 env=e2 @a; v2 K env=own @a; down b; v2 S R; up b`, "v2(2,own) v1(1,e1), exit 1"],
+  ["a returning host refuses the successor of a canary's secret", `${FIRST}; v1 K env=own @a; v2 app=2 env=own2 @a; down b; v2 S R; up b`, "v2(2,own2) v1(1,e1), exit 0"],
   ["an event doesn't let -keep-files carry over a canary's secret", `${GROUPS}; v2 app=2 env=own @a; ev v2; v2 K app=2b`, "v2(2,own) v1(1,prod), exit 1"],
   ["a new secret finishes a promotion that failed", `${FIRST}; v2 K app=2 @a; v2 fail=a; v2 K env=e2`, "v2(2,e2) v2(2,e2), exit 0"],
   ["a failed rollout to all hosts grants nothing", `${GROUPS}; v2 app=2 env=e2 fail=a; v2 @a; v2 S`, "v2(2,e2) v1(1,prod), exit 1"],
