@@ -89,7 +89,7 @@ function allows(grant: Grant, host: HostFiles, next: Candidate, name: string): b
   const { kind, names, over, id, undoes, shared = [], since = Infinity } = grant;
   const { member, runs, present, working = present } = host;
   const { version, files = "" } = runs.at(-1) ?? {};
-  const { key, codeOf, replaces } = lineageOf(next.origins, name);
+  const { key, codeOf, replaces, updatedAt } = lineageOf(next.origins, name);
   // A rollback cannot name the files that only a host which is down has.
   if (!names.includes(name) && (undoes === undefined || key !== ABSENT)) return false;
   if (kind === "named") {
@@ -106,6 +106,8 @@ function allows(grant: Grant, host: HostFiles, next: Candidate, name: string): b
     kind === "promoted" && undoes === undefined && !isCode &&
     stamp > (host.former?.stamp ?? stampOf(runs.at(-1)));
   const wasGranted = isGranted(next.origins.grants.filter((each) => !isMissed(each)), name, member);
+  // With `-keep-files`, a rollback's set may have a separate update that was only for other hosts.
+  if (updatedAt !== undefined && !wasGranted && !runs.some((run) => run.files === next.files)) return false;
   const wasSent = covers(grant, member) || wasGranted;
   const isOwn = limitedFiles(present!).some((file) => file.name === name) && !isCode;
   const isMeant = undoes === undefined

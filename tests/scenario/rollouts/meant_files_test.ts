@@ -139,6 +139,7 @@ const ENDS = [
   ["it can be repeated", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K x2`, "v1(1,e2) v1(1,e2), exit 0"],
   ["it can be repeated if no host began it", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K nobuild; rb v1 K`, "v1(1,e2) v1(1,e2), exit 0"],
   ["later commands build on the kept files", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K; v3 R K app=3; rb v1`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["a host that is down doesn't get another host's kept update", `${FIRST}; v2 R K app=2; down b; v2 K env=own @a; rb v1 K; v3 K app=3 @a; rb; v4 R K app=4; up b`, "v4(4,own) v2(2,e1), exit 0"],
   ["a host that is down keeps its update", `${FIRST}; v2 R K app=2; v2 K env=own @b; down b; rb v1; up b`, "v1(1,e1) v2(2,own), exit 0"],
   ["a host that missed a rotation doesn't go back to the old secret", `${FIRST}; down b; v1 K env=e2; v2 R K app=2; up b; rb @b`, "v2(2,e2) v2(2,e2), exit 1"],
 ];
