@@ -13,6 +13,7 @@ import {
   type Origins,
 } from "../model/origins.ts";
 import { renamedArchives } from "../model/renamed_archives.ts";
+import { exactFilters } from "../model/tag_filters.ts";
 import type { DeploymentHistory } from "../rollback/history.ts";
 import { rollbacksOf } from "../rollback/outcomes.ts";
 import type { TargetFiles } from "./target_files.ts";
@@ -97,7 +98,7 @@ export function scopeOf(
   if (selected === undefined) return {};
   return {
     hosts: hostList([...absent, ...hosts.keys()]),
-    ...filterNodes.length === 0 && { tags: filterTags },
+    ...filterNodes.length === 0 && { tags: exactFilters(filterTags) },
   };
 }
 

@@ -173,11 +173,12 @@ export function standingFiles(
 export function undoneUpdates(host: HostFiles, earlier: Candidate): string[] {
   const own = standingFiles(host)?.origins;
   if (own === undefined) return [];
-  const run = host.runs.findLast(({ files }) => files === earlier.files);
-  const since = run ? stampOf(run) : Math.max(0, ...earlier.origins.files.map(({ codeAt }) => codeAt));
+  const stamps = host.runs.filter(({ files }) => files === earlier.files).map(stampOf);
+  if (stamps.length === 0) stamps.push(Math.max(0, ...earlier.origins.files.map(({ codeAt }) => codeAt)));
   return differingFiles(own, earlier.origins).filter((name) => {
     const { codeAt, updatedAt = 0 } = lineageOf(own, name);
-    return name !== SIGNATURE_FILE && updatedAt > since && codeAt <= since;
+    // A host may have returned to the earlier version after another host got later code.
+    return name !== SIGNATURE_FILE && updatedAt > stamps.at(-1)! && codeAt <= stamps[0]!;
   });
 }
 

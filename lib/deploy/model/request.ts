@@ -86,7 +86,7 @@ export const SETTINGS = objectOf({
   hasBatch: FLAG,
   /** True for a rollout to all hosts without a `-retain` flag. It replaces the retained value, if there is one. */
   retainsByDefault: FLAG,
-  /** Why the files keep it from doing so. */
+  /** Why the files keep it from doing so, or keep a rollback from retaining its version. */
   retentionObstacle: TEXT,
   ...OPTION_SCHEMAS,
 }, [

@@ -76,6 +76,12 @@ export function checkPlainWords(targets: readonly Tagged[], filters: Tags): stri
   });
 }
 
+/** Makes plain words match whole values, for hosts that {@linkcode checkPlainWords} could not see. */
+export function exactFilters(filters: Readonly<Record<string, string>>): Record<string, string> {
+  const exact = (expression: string) => PLAIN_WORDS.test(expression) ? `^(${expression})$` : expression;
+  return Object.fromEntries(Object.entries(filters).map(([tag, expression]) => [tag, exact(expression)]));
+}
+
 function choicesText(members: readonly Tagged[], tag: string): string {
   const values = valuesOf(members, tag);
   if (values.length > 0) return `Available values: ${listNames(values.map((value) => `'${value}'`))}`;

@@ -21,6 +21,8 @@ export interface FleetState {
   readonly lastStamps: readonly number[];
   /** True for `-auto-rollback`. */
   readonly isAutomatic: boolean;
+  /** Why the files that the rollback keeps must not be retained. */
+  readonly obstacle?: string | undefined;
   /** True once the rollback has acquired its lease. */
   readonly hasStarted?: boolean;
 }
@@ -59,10 +61,10 @@ export function decideRetention(history: DeploymentHistory, routes: Routes, flee
     : fleet.isAutomatic
     ? unselectedDownHosts(history, routes.main)
     : history.away.filter(routes.main.files === "" ? () => false : leftOutTest(history, routes.main));
-  if (behind.length + down.length === 0) return { retains: true, offered };
+  if (behind.length + down.length === 0 && fleet.obstacle === undefined) return { retains: true, offered };
   const why = behind.length > 0
     ? `${listNames(behind)} would then deploy it immediately`
-    : `it may not be meant for ${listNames(down)}`;
+    : fleet.obstacle ?? `it may not be meant for ${listNames(down)}`;
   return { ...NONE, warning: `${quoted({ ...fleet.main, files: "" })} will not be retained, because ${why}` };
 }
 

@@ -2,45 +2,35 @@
  * Prepares the files of a rollback. People who roll back their code rarely mean to restore a secret that they replaced in
  * the meantime, so a rollback that would undo such a _separate update_ needs `-keep-files` or the ID of the set.
  */
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { listNames } from "../../base/human_text.ts";
 import { hasWholeSet } from "../file_choice/file_plan.ts";
 import { exceptionsOf } from "../file_choice/new_origins.ts";
 import { TargetFiles } from "../file_choice/target_files.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
-import { type Candidate, type HostFiles, standingFiles, undoneUpdates } from "../file_sets/file_rule.ts";
+import {
+  type Candidate,
+  type FileRun,
+  type HostFiles,
+  isGranted,
+  standingFiles,
+  undoneUpdates,
+} from "../file_sets/file_rule.ts";
 import { contentsOf } from "../file_sets/origin_finder.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { filesText, rollbackToCommand, type Selection } from "../model/advised_command.ts";
 import { differingFiles, type Grant, hostList, lineageOf, namesIn } from "../model/origins.ts";
 import { restoredBy, type RollbackMark } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
-import { distinct, identityOf, labelOf, type VersionIdentity } from "../model/version_identity.ts";
-import { earlierVersions } from "../rollback/alternatives.ts";
+import { distinct, identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { FilesGone } from "../rollback/gone_files.ts";
 import { type DeploymentHistory, quoted, undoneBy } from "../rollback/history.ts";
 import { reasonsToAvoid, rollbacksOf } from "../rollback/outcomes.ts";
 import { RollbackRule } from "../rollback/rollback_rule.ts";
 import type { Routes } from "../rollback/routes.ts";
+import { type AskedRollback, commandsFor, type Group, isSigned, refusalText } from "./update_groups.ts";
 
 /** The most undone sets that a grant lists, newest first. A host with an older one refuses its catch-up. */
 const UNDONE_MAX = 32;
-
-/** Hosts that return to the same version, and have the same updates since then. */
-interface Group {
-  readonly hosts: readonly HostFiles[];
-  readonly version: Candidate;
-  readonly updates: readonly string[];
-}
-
-export interface AskedRollback {
-  readonly settings: Settings;
-  readonly mark: RollbackMark;
-  /** The version as the user typed it. */
-  readonly word?: string | undefined;
-  /** With `-keep-files`, this makes the new set. */
-  readonly upload?: CommandUpload | undefined;
-}
 
 export class RollbackFiles {
   readonly #leader: LeaderContext;
@@ -78,6 +68,9 @@ export class RollbackFiles {
     const [first] = groups.filter(({ hosts, updates }) => updates.some((name) => isUnasked(hosts[0]!, name)));
     const isWhole = settings.isAutomatic || !settings.keepFiles && word !== restoredBy(mark)?.version;
     const main = routes.main.files ? await this.#targets.describe({ ...routes.main, holder: "" }) : undefined;
+    if (first === undefined && main && mark.instead) {
+      return { mark, files: await this.#resume(asked, routes, main) };
+    }
     if (first === undefined || settings.isAutomatic || isWhole && word !== undefined) {
       const warning = first &&
         `the rollback also undoes a separate update that sent ${listNames(first.updates)}. ` +
@@ -93,8 +86,11 @@ export class RollbackFiles {
     if (!await hasWholeSet(this.#leader.files.search, settings.name, first.version)) {
       throw new FilesGone(first.version);
     }
-    if (!settings.keepFiles || word === undefined || groups.length > 1 || isSigned(first.version)) {
-      throw new Error(this.#refusalText(asked, groups, await this.#keepsBadSet(groups)));
+    if (
+      !settings.keepFiles || word === undefined || groups.length > 1 || first.needsNodes ||
+      isSigned(first.version)
+    ) {
+      throw new Error(refusalText(history, asked, groups, await this.#keepsBadSet(groups)));
     }
     const { set, from } = await this.#keepUpdates(settings, asked.upload!, first);
     const kept = {
@@ -104,7 +100,58 @@ export class RollbackFiles {
     };
     return {
       mark: kept,
-      files: { ...this.#origins(set, kept), kept: { from, names: first.updates } },
+      files: {
+        ...this.#keeping(set, kept, first),
+        kept: { from, names: first.updates },
+      },
+    };
+  }
+
+  /** Continues with a set that an earlier `-keep-files` made, possibly for other hosts. */
+  async #resume(
+    { settings, mark }: AskedRollback,
+    routes: Routes,
+    set: Candidate,
+  ): Promise<Partial<Settings>> {
+    const base = await this.#targets.describe({ ...mark.to!, holder: "" });
+    const updates = set.origins.files
+      .filter(({ name, key, updatedAt }) => base ? lineageOf(base.origins, name).key !== key : updatedAt)
+      .map(({ name }) => name);
+    const others = this.#targets.hosts.filter(({ member, present }) =>
+      routes.destinations.has(member) &&
+      updates.some((name) =>
+        present && differingFiles(present, set.origins).includes(name) &&
+        !isGranted(set.origins.grants, name, member)
+      )
+    ).map(({ member }) => member);
+    if (others.length === 0) {
+      return this.#keeping(set, mark, { updates, leftOut: await this.#leftOutOf(set, updates) });
+    }
+    const { version, files } = mark.to!;
+    throw new Error(
+      `${quoted(set)} has an update of the ${filesText(updates)} that was not sent to ${
+        listNames(others)
+      }. ` +
+        `To roll back without it, run: ${
+          rollbackToCommand(settings.name, { filterNodes: others, filterTags: {} }, `${version}@${files}`)
+        }`,
+    );
+  }
+
+  /** The settings for a set with kept updates, which are meant only for the hosts that they were sent to. */
+  #keeping(
+    set: Candidate,
+    mark: RollbackMark,
+    { updates, leftOut }: Pick<Group, "updates" | "leftOut">,
+  ): Partial<Settings> {
+    const { origins, meant } = this.#origins(set, mark);
+    return {
+      origins,
+      meant: meant.map((grant) => ({
+        ...grant,
+        names: grant.names.filter((name) => !updates.includes(name)),
+      })),
+      ...leftOut.length > 0 && { retentionObstacle: `it may not be meant for ${listNames(leftOut)}` },
     };
   }
 
@@ -158,7 +205,34 @@ export class RollbackFiles {
           updates.map((name) => `${name} ${lineageOf(standingFiles(host)!.origins, name).key}`)
         }`,
     );
-    return Array.from(groups.values(), (same) => ({ ...same[0]!, hosts: same.map(({ host }) => host) }));
+    return await Promise.all(
+      groups.values().map(async (same) => {
+        const { host, version, updates } = same[0]!;
+        const own = standingFiles(host);
+        const leftOut = own && updates.length > 0
+          ? await this.#leftOutOf({ ...own.run, origins: own.origins }, updates)
+          : [];
+        const needsNodes = leftOut.some((member) => this.#targets.history.absent.includes(member));
+        return { hosts: same.map(({ host }) => host), version, updates, leftOut, needsNodes };
+      }),
+    );
+  }
+
+  async #leftOutOf(
+    { files: id, origins }: Pick<Candidate, "origins"> & Pick<FileRun, "files">,
+    updates: readonly string[],
+  ): Promise<string[]> {
+    const { history: { value, away }, releases } = this.#targets;
+    const retained = value?.files && await this.#targets.describe({ ...identityOf(value), holder: "" });
+    const names = updates.filter((name) =>
+      !retained || differingFiles(retained.origins, origins).includes(name)
+    );
+    // If the set went zone by zone, only the other zone has its own grant.
+    const others = releases.filter(({ files, hasSucceeded }) => files === id && hasSucceeded);
+    return away.filter((member) =>
+      names.some((name) => !isGranted(origins.grants, name, member)) &&
+      !others.some(({ targets }) => targets?.includes(member))
+    );
   }
 
   /** Makes a set of the earlier version's files and the updated ones. */
@@ -183,7 +257,11 @@ export class RollbackFiles {
   }
 
   /** What lets a host that is away follow the rollback, if that retains its version. */
-  #origins(main: Candidate, mark: RollbackMark, since?: number): Pick<Settings, "origins" | "meant"> {
+  #origins(
+    main: Candidate,
+    mark: RollbackMark,
+    since?: number,
+  ): Required<Pick<Settings, "origins" | "meant">> {
     const { history } = this.#targets;
     const restored = mark.to ?? main;
     const rule = new RollbackRule(history, restored);
@@ -206,56 +284,6 @@ export class RollbackFiles {
     const hosts = hostList([...history.absent, ...history.hosts.keys()].filter(isMeant));
     return { origins: main.origins, meant: [grant, { ...grant, since, hosts }] };
   }
-
-  #refusalText({ settings, word }: AskedRollback, groups: readonly Group[], keepsBadSet: boolean): string {
-    const { history } = this.#targets;
-    const affected = groups.filter(({ updates }) => updates.length > 0);
-    const files = filesText([...new Set(affected.flatMap(({ updates }) => updates))]);
-    const hosts = listNames(affected.flatMap(({ hosts }) => hosts.map(({ member }) => member)));
-    const { version: main, hosts: [{ runs }] } = affected[0]! as Group & { hosts: [HostFiles] };
-    const commands = (keepsFiles: boolean) => commandsFor(groups, settings, word, keepsFiles);
-    if (settings.keepFiles && word === undefined && main.version === runs.at(-1)!.version) {
-      const earlier = earlierVersions(history).find(({ version }) => version !== main.version);
-      const command = earlier &&
-        rollbackToCommand(settings.name, settings, labelOf(earlier, earlierVersions(history)), [
-          "-keep-files",
-        ]);
-      return `The last release changed only the ${files}, so -keep-files leaves nothing to roll back. ` +
-        (command ? `To go to ${quoted({ ...earlier, files: "" })}, run: ${command}` : "Omit -keep-files");
-    }
-    const text = `Going back to ${
-      quoted({ ...main, files: "" })
-    } would undo a separate update of the ${files} on ${hosts}`;
-    const [restore, keep] = [commands(false), commands(true)];
-    if (affected.some(({ version }) => isSigned(version))) {
-      return `${text}. A signed version can only be restored with all its files. To do that, run: ${restore}`;
-    }
-    return keepsBadSet
-      ? `${text}, but that version failed or was rolled back when it had this update. ` +
-        `To keep the update anyway, run \`${keep}\`. To restore all the old files, run: ${restore}`
-      : `${text}. To restore all the old files, run \`${restore}\`. To keep the update, run: ${keep}`;
-  }
-}
-
-/** One command for each group. */
-function commandsFor(
-  groups: readonly Group[],
-  settings: Pick<Settings, "name"> & Selection,
-  word: string | undefined,
-  keepsFiles: boolean,
-): string {
-  return groups.map(({ hosts, version, updates }) => {
-    const selection = groups.length === 1
-      ? settings
-      : { filterNodes: hosts.map(({ member }) => member), filterTags: {} };
-    const keeps = keepsFiles && updates.length > 0;
-    const target = keeps && word === version.version ? word : `${version.version}@${version.files}`;
-    return rollbackToCommand(settings.name, selection, target, keeps ? ["-keep-files"] : []);
-  }).join(" && ");
-}
-
-function isSigned({ origins }: Candidate): boolean {
-  return namesIn(origins).includes(SIGNATURE_FILE);
 }
 
 /** The files of an earlier set, with the updated ones taken from a later set. */

@@ -45,7 +45,11 @@ export async function planRollback(
 
   const facts = { fleet, members, history };
   const state = fleetStateOf(facts, identityOf(settings), isAutomatic);
-  const retention = decideRetention(history, routes, { ...state, hasStarted: until !== undefined });
+  const retention = decideRetention(history, routes, {
+    ...state,
+    hasStarted: until !== undefined,
+    obstacle: settings.retentionObstacle,
+  });
   checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
 
   const { retains, offered, warning } = retention;

@@ -24,7 +24,8 @@ import { payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { RollbackAdvice } from "./rollback_advice.ts";
 import { askForRollback, type RollbackFacts } from "./rollback_facts.ts";
-import { type AskedRollback, RollbackFiles } from "./rollback_files.ts";
+import { RollbackFiles } from "./rollback_files.ts";
+import type { AskedRollback } from "./update_groups.ts";
 
 /** What a rollback has stopped. `silent` has the members that did not confirm. */
 export interface Stopped {

@@ -8,6 +8,7 @@ const FIRST = "v1 R app=1 env=e1";
 /** `a` is in staging, and `b` in production. */
 const GROUPS = "v1 app=1 env=prod @b; v1 app=1 env=stage @a";
 const OWN = `${FIRST}; v1 K env=own @b`;
+const ROTATED = `${FIRST}; v2 R K app=2; v2 K env=own @a`;
 const ZONES = `${FIRST}; down b; v2 K app=2 @a; v2 K app=2 @b,c; v3 K app=3 @a; v3 R K app=3 @b,c; up b`;
 
 /** The situation, its sequence, and its end on the hosts `a`, `b` and, if the sequence names it, `c`. */
@@ -26,6 +27,14 @@ const ENDS = [
   ["a rebuilt host keeps no other group's secret", `${GROUPS}; lose b; v2 K app=2`, "v1(1,stage) none, exit 1"],
   ["nor does one that was down during the last release for all hosts", `v1 app=1 env=e1; down b; v2 K env=e2; up b; lose b; v2 K env=own @a; v3 K app=3`, "v2(1,own) none, exit 1"],
   ["a failed rollback of an update doesn't block the next rollback", `${FIRST}; v2 K @a; v2 K env=e2 @a; rb fail=a; rb v1`, "v1(1,e1) v1(1,e1), exit 0"],
+  ["a rollback doesn't retain a host's own secret while another host is down", `${ROTATED}; down b; rb v1 K @a; join c`, "v1(1,own) v2(2,e1), exit 1"],
+  ["its advice leaves out the host that is down", `${ROTATED}; down b; rb v1; paste; up b`, "v1(1,own) v2(2,e1), exit 1"],
+  ["a second rollback doesn't spread the kept secret", `${ROTATED}; rb v1 K @a; rb v1`, "v1(1,own) v2(2,e1), exit 1"],
+  ["its advice works", `${ROTATED}; rb v1 K @a; rb v1; paste`, "v1(1,own) v1(1,e1), exit 0"],
+  ["nor does it reach a host that is down, or a new one", `${ROTATED}; rb v1 K @a; down b; rb v1; up b; join c`, "v1(1,own) v2(2,e1) v2(2,e1), exit 1"],
+  ["a host that is down follows a rollback after a rotation zone by zone", `${FIRST}; v2 R K app=2; v2 K env=e2 @a; v2 K env=e2 @b; down b; rb v1 K; up b`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["a rollback retains a secret that was retained before", `${FIRST}; v2 R K app=2; v2 R K env=e2; down b; rb v1 K; up b`, "v1(1,e2) v1(1,e2), exit 0"],
+  ["a rebuilt archive is code, even after a failed promotion", `${FIRST}; v2 K app=2 @a; v2 R K app=2b S A fail=b; v2 R K app=2c S; rb v1`, "v1(1,e1) v1(1,e1), exit 0"],
   ["an event gives a rebuilt host no other group's set", `${GROUPS}; lose b; ev v1`, "v1(1,stage) none, exit 0"],
   ["a rebuilt host gets neither of two other groups' sets", "v1 app=1 env=prod @c; v1 app=1 env=qa @b; v1 app=1 env=stage @a; lose c; v1", "v1(1,stage) v1(1,qa) none, exit 1"],
   ["it finds its own among them", "v1 app=1 env=prod @b,c; v1 app=1 env=stage @a; lose c; v1", "v1(1,stage) v1(1,prod) v1(1,prod), exit 0"],
@@ -139,7 +148,7 @@ const ENDS = [
   ["it can be repeated", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K x2`, "v1(1,e2) v1(1,e2), exit 0"],
   ["it can be repeated if no host began it", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K nobuild; rb v1 K`, "v1(1,e2) v1(1,e2), exit 0"],
   ["later commands build on the kept files", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb v1 K; v3 R K app=3; rb v1`, "v1(1,e2) v1(1,e2), exit 0"],
-  ["a host that is down doesn't get another host's kept update", `${FIRST}; v2 R K app=2; down b; v2 K env=own @a; rb v1 K; v3 K app=3 @a; rb; v4 R K app=4; up b`, "v4(4,own) v2(2,e1), exit 0"],
+  ["a host that is down doesn't get another host's kept update", `${FIRST}; v2 R K app=2; down b; prune b; v2 K env=own @a; rb v1 K; v3 K app=3 @a; rb; v4 R K app=4; up b`, "v4(4,own) v2(2,e1), exit 0"],
   ["a host that is down keeps its update", `${FIRST}; v2 R K app=2; v2 K env=own @b; down b; rb v1; up b`, "v1(1,e1) v2(2,own), exit 0"],
   ["a host that missed a rotation doesn't go back to the old secret", `${FIRST}; down b; v1 K env=e2; v2 R K app=2; up b; rb @b`, "v2(2,e2) v2(2,e2), exit 1"],
 ];
@@ -232,12 +241,12 @@ Deno.test("A message about a missing .env doesn't suggest -drop for 'serf app'",
 });
 
 Deno.test("A -tag filter selects a host that the cluster has forgotten, if the host has the tag", async () => {
-  for (const [role, expected] of [["web", "v2(2,e2)"], ["db", "v1(1,e1)"]]) {
+  for (const [role, expected] of [["web", "v2(2,e2)"], ["db", "v1(1,e1)"], ["preweb", "v1(1,e1)"]]) {
     const { player } = await play(`${FIRST}; down b; prune b`, ["a", "b"], ({ world }) => {
       world.host("a").reconfigure({ tags: { role: "web" } });
       world.host("b").reconfigure({ tags: { role } });
     });
-    await paste(player, "rollout -retain -tag role=^web$ -file=app -file=env deploy v2", {
+    await paste(player, "rollout -retain -tag role=web -file=app -file=env deploy v2", {
       app: "2",
       env: "e2",
     });

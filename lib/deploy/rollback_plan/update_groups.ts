@@ -1,0 +1,86 @@
+/** Groups the hosts of a rollback by their separate updates, and suggests a command for each group. */
+import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { listNames } from "../../base/human_text.ts";
+import type { CommandUpload } from "../file_sets/command_upload.ts";
+import type { Candidate, HostFiles } from "../file_sets/file_rule.ts";
+import { filesText, rollbackToCommand, type Selection } from "../model/advised_command.ts";
+import { namesIn } from "../model/origins.ts";
+import type { RollbackMark } from "../model/release.ts";
+import type { Settings } from "../model/request.ts";
+import { labelOf } from "../model/version_identity.ts";
+import { earlierVersions } from "../rollback/alternatives.ts";
+import { type DeploymentHistory, quoted } from "../rollback/history.ts";
+
+/** Hosts that return to the same version, and have the same updates since then. */
+export interface Group {
+  readonly hosts: readonly HostFiles[];
+  readonly version: Candidate;
+  readonly updates: readonly string[];
+  /** The members that are away and were not sent the updates. Empty if new hosts get the updates anyway. */
+  readonly leftOut: readonly string[];
+  /** True if the command selects such a member, so that only a command with `-node` may keep the updates. */
+  readonly needsNodes: boolean;
+}
+
+export interface AskedRollback {
+  readonly settings: Settings;
+  readonly mark: RollbackMark;
+  /** The version as the user typed it. */
+  readonly word?: string | undefined;
+  /** With `-keep-files`, this makes the new set. */
+  readonly upload?: CommandUpload | undefined;
+}
+
+export function refusalText(
+  history: DeploymentHistory,
+  { settings, word }: AskedRollback,
+  groups: readonly Group[],
+  keepsBadSet: boolean,
+): string {
+  const affected = groups.filter(({ updates }) => updates.length > 0);
+  const files = filesText([...new Set(affected.flatMap(({ updates }) => updates))]);
+  const hosts = listNames(affected.flatMap(({ hosts }) => hosts.map(({ member }) => member)));
+  const { version: main, hosts: [{ runs }] } = affected[0]! as Group & { hosts: [HostFiles] };
+  const commands = (keepsFiles: boolean) => commandsFor(groups, settings, word, keepsFiles);
+  if (settings.keepFiles && word === undefined && main.version === runs.at(-1)!.version) {
+    const earlier = earlierVersions(history).find(({ version }) => version !== main.version);
+    const command = earlier &&
+      rollbackToCommand(settings.name, settings, labelOf(earlier, earlierVersions(history)), [
+        "-keep-files",
+      ]);
+    return `The last release changed only the ${files}, so -keep-files leaves nothing to roll back. ` +
+      (command ? `To go to ${quoted({ ...earlier, files: "" })}, run: ${command}` : "Omit -keep-files");
+  }
+  const text = `Going back to ${
+    quoted({ ...main, files: "" })
+  } would undo a separate update of the ${files} on ${hosts}`;
+  const [restore, keep] = [commands(false), commands(true)];
+  if (affected.some(({ version }) => isSigned(version))) {
+    return `${text}. A signed version can only be restored with all its files. To do that, run: ${restore}`;
+  }
+  return keepsBadSet
+    ? `${text}, but that version failed or was rolled back when it had this update. ` +
+      `To keep the update anyway, run \`${keep}\`. To restore all the old files, run: ${restore}`
+    : `${text}. To restore all the old files, run \`${restore}\`. To keep the update, run: ${keep}`;
+}
+
+/** One command for each group. */
+export function commandsFor(
+  groups: readonly Group[],
+  settings: Pick<Settings, "name"> & Selection,
+  word: string | undefined,
+  keepsFiles: boolean,
+): string {
+  return groups.map(({ hosts, version, updates, needsNodes }) => {
+    const selection = groups.length === 1 && !(keepsFiles && needsNodes)
+      ? settings
+      : { filterNodes: hosts.map(({ member }) => member), filterTags: {} };
+    const keeps = keepsFiles && updates.length > 0;
+    const target = keeps && word === version.version ? word : `${version.version}@${version.files}`;
+    return rollbackToCommand(settings.name, selection, target, keeps ? ["-keep-files"] : []);
+  }).join(" && ");
+}
+
+export function isSigned({ origins }: Candidate): boolean {
+  return namesIn(origins).includes(SIGNATURE_FILE);
+}
