@@ -9,16 +9,13 @@ import type { MemberRecord } from "../serf/members/member_table.ts";
 import type { Serf } from "../serf/serf.ts";
 import { BRANCHES, type Host, readingsOf, recordsOf, type ZoneRecord } from "./names.ts";
 import { RecordType } from "./query.ts";
-import { RecordIndex } from "./record_index.ts";
+import { RecordIndex, TYPES } from "./record_index.ts";
 
 /**
  * The maximum number of records and names together. 10 000 members with 20 tags each need about half of it. Without a
  * limit, forged members with many tags could fill the memory.
  */
 const ENTRIES_MAX = 1_000_000;
-
-/** The types of records, in the order in which ANY prefers them. Its answer has only one type (RFC 8482). */
-const TYPES = [RecordType.A, RecordType.AAAA, RecordType.SRV];
 
 /** The records of one type that answer a query. There are none if the name has only other types. */
 export interface Found {

@@ -29,7 +29,7 @@ async function knownAfter(ask: (peers) => unknown): Promise<number> {
 Deno.test("cluster: a lookup asks one member, and an overview asks few once many have been asked", async () => {
   deepEqual(await knownAfter((peers, name) => peers.learnVersion(name)), 1);
   deepEqual(await knownAfter((peers) => peers.catchUp(false)), 64);
-  deepEqual(await knownAfter((peers) => [peers.learnVersions(), peers.catchUp(false)]), 68);
+  deepEqual(await knownAfter((peers) => [peers.learnVersions(), peers.catchUp(false)]), 65);
   deepEqual(
     await knownAfter((peers) => [peers.learnVersions(), peers.catchUp(false), peers.catchUp(true)]),
     79,

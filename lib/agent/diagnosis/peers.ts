@@ -21,7 +21,7 @@ const VERSIONS_MAX = 64;
  * The same limit for a caller that needs only the failed members, once {@linkcode VERSIONS_MAX} members have been asked.
  * By then, one of them has probably told, although HashiCorp's agents and later joiners cannot.
  */
-const WITNESSES_MAX = 4;
+const WITNESSES_MAX = 1;
 /** Timeout for connecting to another agent and fetching its report, excluding {@linkcode Peers.slackMs}. */
 const REPORT_MS = 1_500;
 /** The longest round-trip time that the default timeouts allow for. Each TCP request takes two round trips. */
