@@ -1,5 +1,5 @@
 import { needingAddresses } from "../../../support/loopback.ts";
-import { equal, rejects } from "../../../support/assert.ts";
+import { deepEqual, equal, rejects } from "../../../support/assert.ts";
 import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 import { openDatagrams, openUnixDatagrams } from "../../../../lib/platform/net/datagram_sender.ts";
 
@@ -51,45 +51,40 @@ Deno.test({
   },
 });
 
-Deno.test("openUnixDatagrams() sends to a Unix socket, and does not leave a file", async () => {
+/** Sends datagrams from a child process, because TMPDIR is valid for a whole process. Returns what arrived. */
+async function sendWithTmpdir(TMPDIR: string, texts: string[]) {
   const folder = Deno.makeTempDirSync();
-  const before = [...Deno.readDirSync(`${folder}/..`)].filter(({ name }) => name.startsWith("serf-")).length;
-  const path = `${folder}/log`;
+  const path = `${folder}/notify`;
   const receiver = Deno.listenDatagram({ transport: "unixpacket", path });
-  const sender = await openUnixDatagrams(path);
-  sender.send(encode("one"));
-  sender.send(encode("two"));
-  equal(decode((await receiver.receive())[0]), "one");
-  equal(decode((await receiver.receive())[0]), "two");
-  const after = [...Deno.readDirSync(`${folder}/..`)].filter(({ name }) => name.startsWith("serf-")).length;
-  equal(after, before);
-  sender.close();
+  const module = new URL("../../../../lib/platform/net/datagram_sender.ts", import.meta.url);
+  const script = `import { openUnixDatagrams } from "${module}";
+    const sender = await openUnixDatagrams("${path}");
+    for (const text of Deno.args) sender.send(new TextEncoder().encode(text));
+    await sender.drained();
+    Deno.exit();`;
+  const { code, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["eval", "--unstable-net", "--no-lock", script, ...texts],
+    env: { TMPDIR },
+  }).output();
+  equal(code, 0, decode(stderr));
+  const received = [];
+  while (received.length < texts.length) received.push(decode((await receiver.receive())[0]));
   receiver.close();
   Deno.removeSync(folder, { recursive: true });
+  return received;
+}
+
+Deno.test("openUnixDatagrams() sends to a Unix socket, and does not leave a file", async () => {
+  const temporary = Deno.makeTempDirSync();
+  deepEqual(await sendWithTmpdir(temporary, ["one", "two"]), ["one", "two"]);
+  deepEqual([...Deno.readDirSync(temporary)], []);
+  Deno.removeSync(temporary);
 });
 
 Deno.test({
   name: "openUnixDatagrams() works when the directory for temporary files cannot be written",
   ignore: Deno.build.os !== "linux",
-  fn: async () => {
-    const folder = Deno.makeTempDirSync();
-    const path = `${folder}/notify`;
-    const receiver = Deno.listenDatagram({ transport: "unixpacket", path });
-    const module = new URL("../../../../lib/platform/net/datagram_sender.ts", import.meta.url);
-    const script = `import { openUnixDatagrams } from "${module}";
-      const sender = await openUnixDatagrams("${path}");
-      sender.send(new TextEncoder().encode("READY=1"));
-      await sender.drained();`;
-    // A child process, because TMPDIR is valid for a whole process.
-    const { code, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["eval", "--unstable-net", "--no-lock", script],
-      env: { TMPDIR: "/nowhere" },
-    }).output();
-    equal(code, 0, decode(stderr));
-    equal(decode((await receiver.receive())[0]), "READY=1");
-    receiver.close();
-    Deno.removeSync(folder, { recursive: true });
-  },
+  fn: async () => deepEqual(await sendWithTmpdir("/nowhere", ["READY=1"]), ["READY=1"]),
 });
 
 Deno.test("openUnixDatagrams() also works with a stream socket, and reconnects", async () => {
