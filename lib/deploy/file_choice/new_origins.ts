@@ -61,7 +61,8 @@ export function withChanges(
     }
     // A canary that already has this file makes this the same change as before.
     if (hosts.some(({ present }) => present && lineageOf(present, name).key === key)) return [];
-    const copies = earlier.flat();
+    // The file is code if a later payload has changed it on any of the hosts.
+    const copies = earlier.flat().sort((a, b) => b.codeAt - a.codeAt);
     const copy = copies.find((each) => each.codeOf === version) ?? copies[0]!;
     const isRebuilt = copy.codeOf === version &&
       hosts.some((host) => host.present && (isOnlyCode(host.present, copy.name, version) || isRerun(host)));

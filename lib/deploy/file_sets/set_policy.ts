@@ -43,10 +43,14 @@ export function keptSets(uses: readonly SetUse[], versionsKept: number): FileSet
   return firstOfEachSet([present, ...good]).slice(0, 1 + versionsKept).map(({ set }) => set);
 }
 
-/** The {@linkcode keptSets} that are kept even on a full disk: the last run's set, and the last good set. */
+/**
+ * The sets that are kept even on a full disk: the last run's, the last good one, and the last that worked. That can be a
+ * set whose rollback never reached this host, and `-auto-rollback` returns to it if the next run fails.
+ */
 export function requiredSets(uses: readonly SetUse[]): FileSet[] {
-  const lastGood = uses.findLast(({ isOk, isTakenBack }) => isOk && !isTakenBack);
-  return [uses.at(-1), lastGood].flatMap((use) => use?.set ?? []);
+  const successes = uses.filter(({ isOk }) => isOk);
+  const lastGood = successes.findLast(({ isTakenBack }) => !isTakenBack);
+  return [uses.at(-1), lastGood, successes.at(-1)].flatMap((use) => use?.set ?? []);
 }
 
 /**

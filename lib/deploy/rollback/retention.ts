@@ -50,17 +50,18 @@ export function decideRetention(history: DeploymentHistory, routes: Routes, flee
     hasRetained && !routes.destinations.has(member) && !fleet.current.has(member)
   );
   const offered = lacking.filter(([, { wasSkipped }]) => wasSkipped).map(([member]) => member);
+  // Without files, a manual rollback refuses to spread a canary instead (see guard.ts).
+  const wasLeftOut = routes.main.files === "" ? () => false : leftOutTest(history, routes.main);
   // A failing host is not serving any traffic, so it can safely catch up immediately.
   const lagging = lacking.filter(([member, { wasSkipped }]) =>
-    !wasSkipped && !fleet.failing.has(member) || routes.withheld.has(member)
+    !wasSkipped && !fleet.failing.has(member) || routes.withheld.has(member) || wasLeftOut(member)
   );
   const behind = [...lagging.map(([member]) => member), ...fleet.behindOutside];
-  // Without files, a manual rollback refuses to spread a canary instead (see guard.ts).
   const down = routes.value !== "taken-back"
     ? []
     : fleet.isAutomatic
     ? unselectedDownHosts(history, routes.main)
-    : history.away.filter(routes.main.files === "" ? () => false : leftOutTest(history, routes.main));
+    : history.away.filter(wasLeftOut);
   if (behind.length + down.length === 0 && fleet.obstacle === undefined) return { retains: true, offered };
   const why = behind.length > 0
     ? `${listNames(behind)} would then deploy it immediately`

@@ -9,3 +9,7 @@ Deno.test("A rollout without files is not blamed for the drain of the rollout th
   // With this seed, the replaced rollout prints its result last.
   await assertSeeds(1798887286, 1, ["rule drain"], "files");
 });
+
+Deno.test("-keep-files may keep the payload's own files from a rollout that no host began", async () => {
+  await assertSeeds(2_200_106, 1, [], "files");
+});

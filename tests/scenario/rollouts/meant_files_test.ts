@@ -151,6 +151,10 @@ const ENDS = [
   ["a host that is down doesn't get another host's kept update", `${FIRST}; v2 R K app=2; down b; prune b; v2 K env=own @a; rb v1 K; v3 K app=3 @a; rb; v4 R K app=4; up b`, "v4(4,own) v2(2,e1), exit 0"],
   ["a host that is down keeps its update", `${FIRST}; v2 R K app=2; v2 K env=own @b; down b; rb v1; up b`, "v1(1,e1) v2(2,own), exit 0"],
   ["a host that missed a rotation doesn't go back to the old secret", `${FIRST}; down b; v1 K env=e2; v2 R K app=2; up b; rb @b`, "v2(2,e2) v2(2,e2), exit 1"],
+  ["a host keeps the set that last worked, even if a rollback has marked it", "v1 app=1 env=e1; v2 K app=2; rb fail=a; v2 K app=4 S A fail=b", "v1(1,e1) v2(2,e1), exit 1"],
+  ["a rollback doesn't retain a canary for a failing host that was left out", `${FIRST}; v2 R K fail=b; break v1; rb v1; v3 K @a; down b; v4 R K env=e5; nobuild b; up b; fix b; rb v3`, "v3(1,e1) v1(1,e1), exit 1"],
+  ["a file is code if a later payload changed it on the last host only", `${FIRST}; v2 R K; v3 K app=3 @b; v2 R K app=4; rb v1 K`, "v1(1,e1) v1(1,e1), exit 0"],
+  ["a host that joined after a payload went zone by zone gets its code with a new secret", `${FIRST}; v2 K app=2 @a; v2 K app=2 @b; v2 K env=e3 stop=1; join c; v2 R K env=e6`, "v2(2,e6) v2(2,e6) v2(2,e6), exit 0"],
 ];
 
 for (const [situation, sequence, expected] of ENDS) {

@@ -171,7 +171,8 @@ export class FileRules {
       );
     const first = world.runs.find((each) => this.#buildOf(each) === build)!;
     if (first !== run) return expect(areEqual(run.files!, first.files!), `differs from run #${first.number}`);
-    const fits = ({ files = new Map() }: Run) => areEqual(run.files!, new Map([...files, ...build.files]));
+    const fits = ({ files = new Map() }: Pick<Run, "files">) =>
+      areEqual(run.files!, new Map([...files, ...build.files]));
     const successes = world.runs.filter(({ handler, outcome, endMs }) =>
       handler.files && outcome === "ok" && endMs <= run.startMs
     );
@@ -188,21 +189,25 @@ export class FileRules {
   }
 
   /**
-   * Returns the earlier runs that can be the base of `-keep-files` even if they have failed. If the build repeats a
-   * payload, the base is the newest build that has run. That build must have the same payload, and must have been sent
-   * to this host. If the payload is new, the base is the retained version.
+   * Returns the earlier sets that can be the base of `-keep-files` even if they have failed. If the build repeats a
+   * payload, the base is the newest build, or the newest one that has run. That build must have the same payload, and
+   * must have been sent to this host. If the payload is new, the base is the retained version.
    */
-  #unprovenBases({ startMs, host }: Run, { number, payload, command }: Build): Run[] {
+  #unprovenBases({ startMs, host }: Run, { number, payload, command }: Build): Pick<Run, "files">[] {
     const earlier = this.world.runs.filter((run) => run.startMs < startMs && run.files !== undefined);
     const before = this.builds.filter((build) => build.number < number);
     if (!before.some((build) => build.payload === payload)) {
       return earlier.filter((run) => run.payload === command.valueBefore);
     }
-    const last = before.findLast((build) => earlier.some((run) => this.#buildOf(run) === build));
-    if (last?.payload !== payload) return [];
-    return earlier.filter((run) =>
-      this.#buildOf(run) === last && (run.host === host || !last.command.hasSelection)
+    const newest = before.slice(-1).filter((build) =>
+      build.payload === payload && !build.command.hasSelection
     );
+    const last = before.findLast((build) => earlier.some((run) => this.#buildOf(run) === build));
+    const runs = earlier.filter((run) =>
+      last?.payload === payload && this.#buildOf(run) === last &&
+      (run.host === host || !last.command.hasSelection)
+    );
+    return [...newest, ...runs];
   }
 
   /** A rollback to a version that was sent without files gives an empty directory, and so does its retained value. */

@@ -114,8 +114,11 @@ export class FileChecker {
       const earlier = this.#commands.filter((each) =>
         each.order.payload === sent.payload && selects(each, host)
       );
+      // A host that joined after the payload had gone zone by zone needs its code too.
+      const isLate = file === "app" &&
+        this.#commands.every((each) => !hasNamed(each, file, version) || !each.act.before.has(host));
       return earlier.some((each) => hasNamed(each, file, version)) ||
-        earlier.some((each) => namesNoFiles(each.order)) && this.#isPromoted(host, sent, file);
+        (isLate || earlier.some((each) => namesNoFiles(each.order))) && this.#isPromoted(host, sent, file);
     }
     if (version[file] === undefined && !this.#wasDropped(sent, file)) return false;
     if (own.some((each) => each.version.text === sent.text)) {

@@ -200,6 +200,9 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
   if (order.kind !== "rollout") return;
   const isCanary = ({ payload }: Version) =>
     payload === order.payload && past.canaries.some((canary) => canary.payload === payload);
+  // A canary is undone together with the rollout, so it does not count.
+  const lastKeptOn = (host: string) =>
+    past.workedOn(host).findLast((each) => !past.takenOff.has(each.text, host) && !isCanary(each))?.text;
   for (const { host, version: { text } } of partsOf(act).back) {
     if (earlierTexts(host, act, order, past).includes(text) && act.before.get(host)!.isWorking) continue;
     const others = [...act.before, ...act.after].filter(([name, { isWorking }]) =>
@@ -208,11 +211,12 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
     const allowed = [
       past.workedOn(host).at(-1)?.text,
       past.lastGoodOn(host)?.text,
-      // A canary is undone together with the rollout, so it does not count.
-      past.workedOn(host).findLast((each) => !past.takenOff.has(each.text, host) && !isCanary(each))?.text,
+      lastKeptOn(host),
       ...others.map(([, { version }]) => version?.text),
       // A host on which nothing has ever worked follows the others.
-      ...past.workedOn(host).length === 0 ? act.selected.map((other) => past.lastGoodOn(other)?.text) : [],
+      ...past.workedOn(host).length === 0
+        ? act.selected.flatMap((other) => [past.lastGoodOn(other)?.text, lastKeptOn(other)])
+        : [],
     ];
     if (past.takenOff.has(text, host)) yield `${host} gets ${text}, which a rollback has taken it off`;
     else if (!allowed.includes(text)) {
@@ -399,7 +403,10 @@ function* advisesBadly(act: Act, order: Order, past: Past): Findings {
   // The advice could not take into account the records of a host that was down then, and that the refusal is about.
   const previous = past.acts.at(-1)?.step;
   const isOutdated = previous?.kind === "up" &&
-    act.output.at(-1)?.includes(`: ${previous.words[0]} would go back`);
+    new RegExp(
+      `: ${previous.words[0]} would go back|different versions.* on ${previous.words[0]}\\b.*\\. Now `,
+    )
+      .test(act.output.at(-1) ?? "");
   if (act.isPasted && isRefused(act) && !isOutdated) yield "the advised command is refused";
   const live = liveHosts(act.before).filter(([host]) => act.selected.includes(host));
   const oldestRank = Math.min(...live.flatMap(([, { version }]) => version ? past.rankOf(version) : []));

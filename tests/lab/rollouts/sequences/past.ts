@@ -188,7 +188,7 @@ export class Past {
     // Bringing the retained version to a host that is behind only does what its catch-up should have done.
     const isCatchUp = (host: string) =>
       act.retainedBefore === payload && this.succeeded.has(version.text, host) && back.length === 0 &&
-      !this.#wasSentBack(host) &&
+      !this.#wasSentBack(host, version) &&
       this.rankOf(before.get(host)!.version ?? version) < this.rankOf(version);
     if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text && !isCatchUp(host))) {
       this.#changes.push({ version, scope: scopeOf(act, order), isUndone: false });
@@ -244,9 +244,11 @@ export class Past {
     if (change !== undefined) Object.assign(change, { isUndone, wasUndone: isUndone || change.wasUndone });
   }
 
-  /** True if the host's last run was part of a rollback. It would then not catch up by itself. */
-  #wasSentBack(host: string): boolean {
-    const last = this.acts.slice(0, -1).findLast(({ runs }) => runs.some((run) => run.host === host));
+  /** True if the host's last run was part of a rollback since this version. It would then not catch up by itself. */
+  #wasSentBack(host: string, version: Version): boolean {
+    const last = this.acts.slice(this.rankOf(version), -1).findLast(({ runs }) =>
+      runs.some((run) => run.host === host)
+    );
     return last !== undefined && partsOf(last).back.some((run) => run.host === host);
   }
 
