@@ -277,11 +277,14 @@ export class MemberHistory implements MemberObserver {
     return past;
   }
 
-  /** The part of {@linkcode of} that a summary has. */
-  countsOf(member: string): Pick<MemberPast, "statusAtMs" | "failures" | "returns" | "refutations"> {
-    const { statusMs, problems: { failures, returns, refutations } = NO_PROBLEMS } =
-      this.#records.get(member) ?? NO_RECORD;
-    return { statusAtMs: this.#wallMsAt(statusMs), failures, returns, refutations };
+  /** The counters may change later. */
+  countsOf(member: string): Pick<MemberPast, "failures" | "returns" | "refutations"> {
+    return this.#records.get(member)?.problems ?? NO_PROBLEMS;
+  }
+
+  /** When the member's status last changed, in milliseconds since the Unix epoch. */
+  statusAtMs(member: string): number {
+    return this.#wallMsAt((this.#records.get(member) ?? NO_RECORD).statusMs);
   }
 
   /** The median of the last round-trip times to some alive members, in milliseconds; 0 if none is known. */

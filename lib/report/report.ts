@@ -366,8 +366,10 @@ export type RejoinFault = Of<typeof REJOIN_FAULT>;
 
 /** What metrics and the list of services need to know about a member. It takes a fraction of the time to build. */
 export type MemberSummary =
-  & Pick<MemberReport, "name" | "address" | "status" | "statusAtMs" | "failures" | "returns" | "refutations">
+  & Pick<MemberReport, "name" | "address" | "status" | "failures" | "returns" | "refutations">
   & {
+    /** May be 0 unless the member has left. */
+    readonly statusAtMs: number;
     readonly copies?: MemberReport["copies"] | undefined;
     readonly failedRuns?: MemberReport["failedRuns"] | undefined;
     /** Has at least the tags of the requested services that are not among `copies`. */

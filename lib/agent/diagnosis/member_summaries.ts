@@ -6,7 +6,7 @@ import type { ServiceNews } from "../../base/service_copy.ts";
 import type { MemberHistory } from "../../report/member_history.ts";
 import type { MemberSummary } from "../../report/report.ts";
 import { checkedServices } from "../../report/services.ts";
-import { MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
+import { MEMBER_STATUS_NAMES, MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import { decodeTags, readNews } from "../../serf/members/tags.ts";
 
@@ -27,12 +27,12 @@ export function summariesOf(
 ): MemberSummary[] {
   const summaries = members.map(({ name, address, status, meta }) => {
     const news = newsIn(meta);
-    const { statusAtMs, failures, returns, refutations } = history.countsOf(name);
+    const { failures, returns, refutations } = history.countsOf(name);
     return {
       name,
       address: address.toString(),
       status: MEMBER_STATUS_NAMES[status],
-      statusAtMs,
+      statusAtMs: status === MemberStatus.left ? history.statusAtMs(name) : 0,
       failures,
       returns,
       refutations,
