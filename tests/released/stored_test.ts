@@ -32,7 +32,14 @@ testStored(
     await Deno.writeTextFile(`${store}/${markerNameOf(store)}`, JSON.stringify({ ...marker, path: store }));
     await Deno.remove(`${directory}/snapshot.extra`);
     const web = await start(await webSpec(OURS, featuresOf("1.7.0"), directory, env));
-    await commandAt(OURS, web, "rollback", "-observe=0", "-node=web", "deploy", "v2");
+    const rollBack = (flag) => commandAt(OURS, web, "rollback", flag, "-node=web", "deploy", "v2");
+    // The agent answers requests before it has opened the store.
+    await eventually(
+      "the store is open",
+      PATIENCE_MS,
+      () => rollBack("-dry-run").then(() => true, () => false),
+    );
+    await rollBack("-observe=0");
     match(await Deno.readTextFile(`${directory}/deploy`), /\nv2:code of v2\n$/);
   },
 );
