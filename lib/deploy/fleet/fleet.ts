@@ -22,6 +22,11 @@ import type { HostEvidence, ServiceEvidence, Target } from "./evidence.ts";
 const REFRESH_MS = 1_000;
 const REFRESHED_MAX = 16;
 
+/** What a service has had at some point in the rollout. */
+type Peaks = Pick<ServiceEvidence, "mostHealthy" | "mostOffering"> & {
+  readonly wereAbsent: ReadonlySet<string>;
+};
+
 type RolloutSubject = { readonly name: string; readonly version: string; readonly files?: string };
 
 /** The result of applying a rollout's filters to the member list. */
@@ -54,7 +59,7 @@ export class Fleet implements LeaseChannel {
   readonly #answeredMs = new Map<string, number>();
   readonly #silent = new Set<string>();
   readonly #decoded = new WeakMap<MemberRecord, Gossip>();
-  readonly #peaks = new Map<string, Pick<ServiceEvidence, "mostHealthy" | "mostOffering">>();
+  readonly #peaks = new Map<string, Peaks>();
 
   constructor(cluster: Cluster, { name, version, files }: RolloutSubject) {
     this.#cluster = cluster;
@@ -170,9 +175,17 @@ export class Fleet implements LeaseChannel {
       const failed = new Set(
         members.filter((member) => this.#hasFailed(member, byName.get(member), service)),
       );
+      const absent = this.#absentHosts(service);
+      const before = this.#peaks.get(service);
       const healthy = members.filter((member) => {
         const phase = byName.get(member)?.phase ?? "pending";
         if (failed.has(member)) return true;
+        // After a reboot, the agent is back before the service.
+        if (
+          before?.wereAbsent.has(member) && this.#offers(member, service) && !this.#isDrained(member, service)
+        ) {
+          return true;
+        }
         return serving.has(member)
           ? !isAtWork(phase)
           : phase === "pending" && this.#isReturning(member, service);
@@ -181,13 +194,11 @@ export class Fleet implements LeaseChannel {
         serving.has(member) || failed.has(member) || this.#offers(member, service)
       );
       const hosts = new Set(offering.filter((member) => !this.#isDrained(member, service)));
-      const before = this.#peaks.get(service);
       const peaks = {
         mostHealthy: Math.max(healthy.length, before?.mostHealthy ?? 0),
         mostOffering: Math.max(offering.length, before?.mostOffering ?? 0),
       };
-      this.#peaks.set(service, peaks);
-      const absent = this.#absentHosts(service);
+      this.#peaks.set(service, { ...peaks, wereAbsent: new Set([...before?.wereAbsent ?? [], ...absent]) });
       const selectedAbsent = absent.filter((member) => this.#maySelect(member)).length;
       return [service, { serving, hosts, absent, selectedAbsent, ...peaks }];
     }));

@@ -1,4 +1,5 @@
 /** Drives a rollout from start to finish by carrying out the steps that next_step.ts chooses. */
+import { MemberStatus } from "../../serf/members/member.ts";
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { isAlone } from "../../peers/roster.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
@@ -50,6 +51,8 @@ export class RolloutController {
   #wakeUp = Promise.withResolvers<void>();
   /** The rollout's revision when it first acquired its lease. */
   #firstTurn: Revision | undefined = undefined;
+  /** The hosts that are down, and that the rollout is waiting for. */
+  #awaited: readonly string[] = [];
   #isFailure = false;
   #retentionError: string | undefined = undefined;
 
@@ -232,7 +235,7 @@ export class RolloutController {
       if (recorder.isPostponed && state.hasChangedHost) await this.confirmRollback();
       await lease.confirmAfterPause();
       this.#wakeUp = Promise.withResolvers();
-      const step = this.#decide();
+      const step = this.#withReturnedHosts(this.#decide());
       if (step.action !== "acquire-batch-lease" && (step.action !== "wait" || step.shortage === undefined)) {
         this.deadline.reset();
       }
@@ -257,6 +260,16 @@ export class RolloutController {
     }
     stop(`This rollout lost its lease, because ${lease.lossReason}`);
     return this.#decide();
+  }
+
+  /** A host that returns while the rollout waits for it needs the version too, but the plan lists it as down. */
+  #withReturnedHosts(step: LeaderStep): LeaderStep {
+    const hasReturned = this.#awaited.some((member) =>
+      this.#cluster.roster.member(member)?.status === MemberStatus.alive
+    );
+    if (hasReturned || step.action === "start") this.#awaited = [];
+    else if (step.action === "wait") this.#awaited = step.shortage?.absent ?? [];
+    return hasReturned && step.action !== "end" && step.action !== "resign" ? { action: "yield" } : step;
   }
 
   async #execute(step: LeaderStep): Promise<"over" | void> {

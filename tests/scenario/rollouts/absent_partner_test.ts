@@ -33,6 +33,27 @@ for (const [how, takeDown] of [["failed", kill], ["left", (fleet, host) => fleet
       deepEqual(w1.payloads, ["v1", "v2"]);
     },
   );
+
+  for (const [flags, expected] of [[[], ["v1", "v2"]], [["-node=w1"], ["v1"]]]) {
+    releaseScenario(
+      `A host that has ${how} returns slowly during the wait of a rollout to ${flags[0] ?? "all hosts"}`,
+      webHosts(2),
+      async (fleet, w1, w2) => {
+        const { world, lb } = fleet;
+        await fleet.rollOut("v1");
+        await takeDown(fleet, w2);
+        const dns = watchDns(world, lb);
+        const waiting = fleet.begin("v2", ...flags);
+        await world.pass(5_000);
+        w2.application.stop();
+        await fleet.start(w2);
+        await world.pass(20_000);
+        if (w2.payloads.length === 1) w2.application.restart();
+        await fleet.finish(waiting);
+        deepEqual([dns.least, w1.payloads, w2.payloads], [1, ["v1", "v2"], expected]);
+      },
+    );
+  }
 }
 
 releaseScenario(
