@@ -21,6 +21,7 @@ import {
   type DataContext,
   linkPersistedPaths,
   notesOnWrittenFiles,
+  requireLinksAfterRelease,
   requireNoDataLeftBehind,
   rescueWrittenFiles,
 } from "./version_data.ts";
@@ -75,6 +76,7 @@ async function release(version: Version, label: string, work: Work): Promise<voi
     // The advice comes first, because a host's result is truncated.
     throw new AppError(`To go back without running release, use \`${command}\`. ${error.message}`);
   });
+  if (version.path !== versions.running?.path) await requireLinksAfterRelease(version.path, work);
   if (version.lastUse === 0 && hasLine(version.path, "release")) {
     await recordReleasedFiles(version.path, work.platform);
   }

@@ -29,25 +29,47 @@ const NOTED_MAX = 3;
 /** @throws {AppError} if the running version has a database or a persisted file that the next version would not see. */
 export async function requireNoDataLeftBehind(running: string, context: DataContext): Promise<void> {
   const files = await writtenFiles(running, context.disposable, context.platform);
-  await requireLinks(running, files, context);
+  requireLinks(await replacedLinks(running, files, context), context);
   requireNoDatabase(databasesAmong(files, running), context);
 }
 
-/** An application that saves a file by renaming a new one over it replaces the link to `DATA_DIR`. */
-async function requireLinks(
-  running: string,
+/** The switch restores the links, which would undo what `release` wrote in their place. @throws {AppError} */
+export async function requireLinksAfterRelease(version: string, context: DataContext): Promise<void> {
+  if (unlinkedPaths(version, context.versions.dataDirectory).length === 0) return;
+  const files = await writtenFiles(version, context.disposable, context.platform);
+  const [path] = await replacedLinks(version, files, context);
+  if (path === undefined) return;
+  throw new AppError(
+    `release replaced the link ${
+      printableLine(path)
+    }, so its changes would be lost. Make it write to DATA_DIR directly, or persist the parent directory`,
+  );
+}
+
+/**
+ * Returns the persisted paths whose content differs from that in `DATA_DIR`. A program that saves a file by renaming a
+ * new one over it replaces the link.
+ */
+async function replacedLinks(
+  version: string,
   files: readonly WrittenFile[],
-  context: DataContext,
-): Promise<void> {
-  const { app, caller, platform, versions: { dataDirectory } } = context;
+  { platform, versions: { dataDirectory } }: DataContext,
+): Promise<string[]> {
   const paths: string[] = [];
-  for (const path of unlinkedPaths(running, dataDirectory)) {
+  for (const path of unlinkedPaths(version, dataDirectory)) {
     if (!files.some((file) => isCoveredBy(file.path, path))) continue;
     // For example, `sed -i` replaces the link even if it changes nothing.
-    const [own, kept] = [`${running}/app/${path}`, `${dataDirectory}/${path}`].map(shellWord);
+    const [own, kept] = [`${version}/app/${path}`, `${dataDirectory}/${path}`].map(shellWord);
     const isSame = outputOf(`test -f ${own} && test -f ${kept} && cmp -s ${own} ${kept}`, platform);
     await isSame.catch(() => paths.push(path));
   }
+  return paths;
+}
+
+function requireLinks(
+  paths: readonly string[],
+  { app, caller, versions: { dataDirectory } }: DataContext,
+): void {
   if (paths.length === 0) return;
   const words = paths.map(pathWord);
   caller.say(`To keep the newer data, move the outdated copy out of ${dataDirectory}, and run this as root:`);

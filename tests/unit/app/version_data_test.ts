@@ -196,3 +196,20 @@ testHost("a rollout goes on if a persisted file's link was replaced with the sam
   await host.deploy(await host.pack("v2"));
   equal(await inApp(host, "test -L conf.ini && cat conf.ini"), "same");
 });
+
+testHost("a rollout fails if `release` replaces a persisted file's link with other content", async (host) => {
+  const withRelease = (name: string, command: string) =>
+    host.pack(name, { procfile: `web: x\nworker: x\nrelease: ${command}` });
+  await host.deploy(await host.pack("v1"));
+  await inApp(host, "echo old >db.json");
+  equal(await persist(host, "db.json"), "");
+  const v2 = await withRelease("v2", "sed -i s/old/new/ db.json");
+  for (const _ of ["first attempt", "repeat"]) {
+    match(await host.refusal(v2), /release replaced the link db\.json, .* DATA_DIR .*\n$/);
+  }
+  equal(await inApp(host, "cat db.json"), "old");
+
+  await host.deploy(await withRelease("v3", "sed -i s/other/new/ db.json"));
+  await host.deploy(await withRelease("v4", `sed -i s/old/new/ ${host.root}/data/db.json`));
+  equal(await inApp(host, "test -L db.json && cat db.json"), "new");
+});
