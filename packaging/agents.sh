@@ -176,9 +176,14 @@ cd / && cd "./\$directory" 2>/dev/null
 END
 }
 
-# UNIT. The agent does not leave the cluster at a restart (RestartKillSignal).
+# UNIT. A package must not stay half installed because of an agent, so a failure is only recorded, for install.sh.
 restart_agent() {
-  check_unit restart "$1" || return 0
+  try_restart "$1" || echo "$1" >>"${SERF_FAILED_RESTARTS:-/dev/null}" || true
+}
+
+# UNIT. The agent does not leave the cluster at a restart (RestartKillSignal).
+try_restart() {
+  check_unit restart "$1" || return 1
   validate=$(validation_of "$1")
   # 159 is SIGSYS: a handler passes the old agent's system call filter on. The delayed restart validates without it.
   if ! { faults=$(sh -c "$validate") || { [ $? = 159 ] && find_handler; }; }; then
@@ -186,11 +191,12 @@ restart_agent() {
     echo "${1%.service}: The agent was not restarted, because it could not start as ${user:-root} with its configuration:" >&2
     echo "$faults" >&2
     echo "Correct this, unless the unit does so when it starts. Then run: systemctl restart ${1%.service}" >&2
+    return 1
   elif find_handler && [ "$(agent_of "$1")" != 0 ]; then
     # The handler can still change the configuration.
     after_handler restart "$1" "$validate && $invoke restart $1"
   else
-    launch restart "$1" || true
+    launch restart "$1"
   fi
 }
 

@@ -412,10 +412,20 @@ set_up() {
   systemctl cat "$unit" | grep -q /etc/serf ||
     fail "Your unit $unit.service would run without the key. Add -config-dir=/etc/$unit to its command line, and restart it"
   if [ "$(result_field restart)" = true ]; then verb=restart; else verb=start; fi
+  if [ "$verb" = restart ] || ! systemctl --quiet is-active "$unit"; then launched=$unit.service; fi
   # If an agent that is started in another way has the ports, the start fails, and the unit must stay disabled.
   { check_unit "$verb" "$unit.service" && launch "$verb" "$unit.service"; } || fail_set_up
   systemctl --quiet enable "$unit"
   echo "serf: The service $unit runs."
+}
+
+# A script that upgrades one host after another must stop here. The Debian package also tries a unit that was stopped.
+check_restarts() {
+  for unit in $was_running; do
+    if [ "$unit" != "$launched" ] && grep -qsxF "$unit" "$SERF_FAILED_RESTARTS"; then
+      fail "The upgrade of $unit was not completed. Fix the error above, then run: systemctl restart $unit"
+    fi
+  done
 }
 
 may_replace=
@@ -439,7 +449,11 @@ trap 'rm -rf "$work" ${staged:+"$staged"}' EXIT
 trap 'exit 1' HUP INT TERM
 (umask 077 && : >"$work/output")
 chmod 755 "$work"
+export SERF_FAILED_RESTARTS="$work/failed-restarts"
+was_running=$(running_units serf.service 'serf@*.service' 2>/dev/null)
+launched=
 install_serf </dev/null
 if [ -n "$executable_only" ]; then explain_missing_service "$@"; else warn_of_old_systemd; fi
 if [ $# -gt 0 ]; then set_up "$@"; fi
+check_restarts
 }

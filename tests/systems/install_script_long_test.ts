@@ -186,6 +186,12 @@ async function upgradesPackage(host: BootedDebian, shared: string): Promise<void
   await host.run(`dpkg -i /shared/released.deb && serf status | grep -F ${OLDEST_SUPPORTED}`);
   await checkUpgrade(host);
   await host.untilSucceeds("serf members -status=alive | grep ^one");
+
+  await host.run(`dpkg -i /shared/released.deb && echo '{ "bind": "203.0.113.5" }' >/etc/serf/zz.json`);
+  const { code, stdout } = await host.try(PIPED);
+  match(stdout, /could not restart:[^]*^serf: The upgrade of serf\.service was not completed\..*\n$/m);
+  equal(code, 1);
+  await host.run("dpkg -s serf | grep -x 'Status: install ok installed'");
   await host.run("dpkg --purge serf; rm -r /etc/serf");
 }
 

@@ -119,6 +119,13 @@ async function upgradesQuietly(host: BootedDebian, command: string): Promise<voi
   ok(!/The agent|Cannot tell/.test(output), output);
 }
 
+/** install.sh fails, whereas a package manager succeeds. @returns the command's output. */
+async function upgradesWithoutRestart(host: BootedDebian, command: string): Promise<string> {
+  const { code, stdout } = await host.try(command);
+  equal(code, command === SCRIPT ? 1 : 0, stdout);
+  return stdout;
+}
+
 /** The command names the setting once, and the agent keeps running. */
 async function isRefused(host: BootedDebian, command: string, setting: string, unit = "serf"): Promise<void> {
   await isRefusedWith(host, command, ` +${setting}`, unit);
@@ -133,7 +140,7 @@ async function isRefusedWith(
 ): Promise<string> {
   const state = `systemctl show -p InvocationID,ActiveState ${unit}`;
   const before = await host.run(state);
-  const output = await host.run(command);
+  const output = await upgradesWithoutRestart(host, command);
   match(output, new RegExp(`^${unit}: The agent was not restarted, .*\n${reason}`, "m"));
   equal(output.match(/The agent was not/g)!.length, 1, output);
   equal(await host.run(state), before);
@@ -222,7 +229,7 @@ async function withOwnUnit(host: BootedDebian, command: string): Promise<void> {
     await works(host);
   }
   await startWithOwnUnit(host, "SystemCallFilter=~pkey_alloc:kill");
-  const output = await host.run(command);
+  const output = await upgradesWithoutRestart(host, command);
   match(output, /^serf: The agent is installed, but could not restart:\n[^]*status=31\/SYS/m);
   equal(output.match(/The agent is installed/g)!.length, 1, output);
 }
