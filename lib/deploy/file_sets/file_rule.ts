@@ -177,8 +177,10 @@ export function undoneUpdates(host: HostFiles, earlier: Candidate): string[] {
   if (stamps.length === 0) stamps.push(Math.max(0, ...earlier.origins.files.map(({ codeAt }) => codeAt)));
   return differingFiles(own, earlier.origins).filter((name) => {
     const { codeAt, updatedAt = 0 } = lineageOf(own, name);
-    // A host may have returned to the earlier version after another host got later code.
-    return name !== SIGNATURE_FILE && updatedAt > stamps.at(-1)! && codeAt <= stamps[0]!;
+    // A host may have returned to the earlier version after another host got later code. But if that version was sent
+    // again, its own copy is not later code.
+    const isLaterCode = codeAt > stamps[0]! && codeAt !== lineageOf(earlier.origins, name).codeAt;
+    return name !== SIGNATURE_FILE && updatedAt > stamps.at(-1)! && !isLaterCode;
   });
 }
 
