@@ -19,7 +19,7 @@ import { contentsOf } from "../file_sets/origin_finder.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { filesText, rollbackToCommand, type Selection } from "../model/advised_command.ts";
 import { differingFiles, type Grant, hostList, lineageOf, namesIn } from "../model/origins.ts";
-import { restoredBy, type RollbackMark } from "../model/release.ts";
+import { byRevision, restoredBy, type RollbackMark } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { distinct, identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { FilesGone } from "../rollback/gone_files.ts";
@@ -68,8 +68,14 @@ export class RollbackFiles {
     const [first] = groups.filter(({ hosts, updates }) => updates.some((name) => isUnasked(hosts[0]!, name)));
     const isWhole = settings.isAutomatic || !settings.keepFiles && word !== restoredBy(mark)?.version;
     const main = routes.main.files ? await this.#targets.describe({ ...routes.main, holder: "" }) : undefined;
-    if (first === undefined && main && mark.instead) {
-      return { mark, files: await this.#resume(asked, routes, main) };
+    if (main && mark.instead) {
+      const updates = await this.#updatesKeptIn(main, asked, groups);
+      if (first === undefined) {
+        return {
+          mark,
+          files: this.#keeping(main, mark, { updates, leftOut: await this.#leftOutOf(main, updates) }),
+        };
+      }
     }
     if (first === undefined || settings.isAutomatic || isWhole && word !== undefined) {
       const warning = first &&
@@ -99,7 +105,7 @@ export class RollbackFiles {
       versions: mark.versions.filter(({ files }) => files !== set.files),
     };
     return {
-      mark: kept,
+      mark: mark.instead ? { ...kept, ...this.#baseOf(first) } : kept,
       files: {
         ...this.#keeping(set, kept, first),
         kept: { from, names: first.updates },
@@ -107,33 +113,47 @@ export class RollbackFiles {
     };
   }
 
-  /** Continues with a set that an earlier `-keep-files` made, possibly for other hosts. */
-  async #resume(
-    { settings, mark }: AskedRollback,
-    routes: Routes,
+  /** Spares the set that an earlier `-keep-files` made. Otherwise, its hosts would delete the files that are needed. */
+  #baseOf({ hosts, version }: Group): Pick<RollbackMark, "to" | "since"> {
+    const own = this.#targets.hosts.flatMap((host) => runsOf(host, version));
+    const [first] = [...own, ...hosts.map(({ runs }) => runs.at(-1)!)]
+      .flatMap(({ revision }) => revision ? { revision } : []).sort(byRevision);
+    return own.length === 0 ? {} : { to: identityOf(version), ...first && { since: first.revision } };
+  }
+
+  /**
+   * The updates in a set that an earlier `-keep-files` made, possibly for other hosts.
+   * @throws {Error} if a host would get one that was not sent to it.
+   */
+  async #updatesKeptIn(
     set: Candidate,
-  ): Promise<Partial<Settings>> {
+    { settings, mark }: AskedRollback,
+    groups: readonly Group[],
+  ): Promise<string[]> {
     const base = await this.#targets.describe({ ...mark.to!, holder: "" });
     const updates = set.origins.files
       .filter(({ name, key, updatedAt }) => base ? lineageOf(base.origins, name).key !== key : updatedAt)
       .map(({ name }) => name);
-    const others = this.#targets.hosts.filter(({ member, present }) =>
-      routes.destinations.has(member) &&
+    const others = groups.flatMap(({ hosts }) => hosts).filter(({ member, present }) =>
       updates.some((name) =>
         present && differingFiles(present, set.origins).includes(name) &&
         !isGranted(set.origins.grants, name, member)
       )
     ).map(({ member }) => member);
-    if (others.length === 0) {
-      return this.#keeping(set, mark, { updates, leftOut: await this.#leftOutOf(set, updates) });
-    }
+    if (others.length === 0) return updates;
     const { version, files } = mark.to!;
+    const flags = groups.some(({ updates }) => updates.length > 0) ? ["-keep-files"] : [];
     throw new Error(
       `${quoted(set)} has an update of the ${filesText(updates)} that was not sent to ${
         listNames(others)
       }. ` +
         `To roll back without it, run: ${
-          rollbackToCommand(settings.name, { filterNodes: others, filterTags: {} }, `${version}@${files}`)
+          rollbackToCommand(
+            settings.name,
+            { filterNodes: others, filterTags: {} },
+            `${version}@${files}`,
+            flags,
+          )
         }`,
     );
   }
@@ -212,8 +232,14 @@ export class RollbackFiles {
         const leftOut = own && updates.length > 0
           ? await this.#leftOutOf({ ...own.run, origins: own.origins }, updates)
           : [];
-        const needsNodes = leftOut.some((member) => this.#targets.history.absent.includes(member));
-        return { hosts: same.map(({ host }) => host), version, updates, leftOut, needsNodes };
+        const hosts = same.map(({ host }) => host);
+        const { history, releases, hosts: selected } = this.#targets;
+        const hasRun = (each: HostFiles) => runsOf(each, version).length > 0;
+        // A set without a release is from `-keep-files`. If only other hosts have it, they must not get the new one.
+        const isForOthers = !releases.some(({ files }) => files === version.files) &&
+          selected.some(hasRun) && !hosts.some(hasRun);
+        const needsNodes = isForOthers || leftOut.some((member) => history.absent.includes(member));
+        return { hosts, version, updates, leftOut, needsNodes };
       }),
     );
   }
@@ -284,6 +310,10 @@ export class RollbackFiles {
     const hosts = hostList([...history.absent, ...history.hosts.keys()].filter(isMeant));
     return { origins: main.origins, meant: [grant, { ...grant, since, hosts }] };
   }
+}
+
+function runsOf({ runs }: HostFiles, version: VersionIdentity): FileRun[] {
+  return runs.filter(({ files }) => files === version.files);
 }
 
 /** The files of an earlier set, with the updated ones taken from a later set. */

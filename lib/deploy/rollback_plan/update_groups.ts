@@ -18,7 +18,7 @@ export interface Group {
   readonly updates: readonly string[];
   /** The members that are away and were not sent the updates. Empty if new hosts get the updates anyway. */
   readonly leftOut: readonly string[];
-  /** True if the command selects such a member, so that only a command with `-node` may keep the updates. */
+  /** True if the command selects others that must not get the updates, so that keeping them needs `-node`. */
   readonly needsNodes: boolean;
 }
 
