@@ -78,7 +78,10 @@ export class FileChecker {
     const last = this.#commands.at(-1);
     const retainer = this.#commands.findLast(({ hasRetained }) => hasRetained);
     const isRunning = last?.index === this.#index;
-    if (isRunning && last.order.kind !== "event" || retainer?.order.kind === "rollback") return true;
+    if (isRunning && last.order.kind !== "event") return true;
+    if (retainer?.order.kind === "rollback" && retainer.back.some((each) => each[file] === version[file])) {
+      return true;
+    }
     const isRetained = retainer?.order.kind === "rollout" && retainer.order.payload === version.payload;
     if (isRetained && (selects(retainer, host) || !retainer.act.before.has(host))) return true;
     return !isRetained && file === "app" || version[file] === undefined && !isRetained ||
@@ -176,16 +179,13 @@ export class FileChecker {
     if (own.some((each) => isEarlier(each.version))) return true;
     const wasSent = this.#commands.some((each) =>
       (each.hasRetained || selects(each, host) && each.act.exitCode !== 1) && each.index < index &&
-      each.forward.some((sent) => sent[file] === restored[file])
+      hasGiven(each, file, restored[file])
     );
     const present = own.at(-1)!.version[file];
     const isShared =
-      this.#commands.some((each) =>
-        (each.hasRetained || isForAll(each)) && each.forward.some((sent) => sent[file] === present)
-      ) || this.#lives.some((runs) =>
-        runs.some((each) =>
-          isEarlier(each.version)
-        ) && runs.some((each) => each.version[file] === present)
+      this.#commands.some((each) => (each.hasRetained || isForAll(each)) && hasGiven(each, file, present)) ||
+      this.#lives.some((runs) =>
+        runs.some((each) => isEarlier(each.version)) && runs.some((each) => each.version[file] === present)
       );
     return wasSent && isShared;
   }
@@ -249,6 +249,12 @@ function selects(command: Command, host: string): boolean {
 
 function hasNamed({ order }: Command, file: FileName, version: Version): boolean {
   return version[file] === undefined ? order.drop === file : order[file] === version[file];
+}
+
+/** A command that leaves each host its own copy of a file has given none of them to the others. */
+function hasGiven({ order, forward }: Command, file: FileName, content: string | undefined): boolean {
+  const hasIt = (version: Version) => version[file] === content;
+  return forward.some(hasIt) && (order[file] === content || forward.every(hasIt));
 }
 
 function workingOf(runs: readonly Run[]): Version | undefined {

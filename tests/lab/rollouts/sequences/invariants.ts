@@ -281,15 +281,17 @@ function keepsUpdatedApp({ kind, flags }: Order, { payload, app }: Version, { ac
   const since = acts.findLastIndex((act) =>
     partsOf(act).forward.some(({ version }) => version.payload === payload)
   );
-  const updated = acts.findLast(({ step, runs }) => isOrder(step) && step.app === app && runs.length > 0);
-  // A change counts only if the update was built on it, or it is still on a host.
-  const hasLasted = (code: string) =>
-    [updated?.before ?? [], acts.at(-1)!.after].some((hosts) =>
-      [...hosts].some(([, { version }]) => version?.app === code)
-    );
-  const changes = acts.slice(since + 1).filter(({ step, runs }) =>
-    isOrder(step) && step.app && runs.length > 0 && (step.app === app || hasLasted(step.app))
+  const sending = acts.slice(since + 1).filter(({ step, runs }) =>
+    isOrder(step) && step.app && runs.length > 0
   );
+  const codesOn = (hosts: Act["before"]) => Array.from(hosts.values(), ({ version }) => version?.app);
+  // A change counts only if the update was built on it, even through other changes, or it is still on a host.
+  const bases = [app];
+  for (const { step, before } of sending.toReversed()) {
+    if (bases.includes((step as Order).app)) bases.push(...codesOn(before));
+  }
+  const lasting = [...bases, ...codesOn(acts.at(-1)!.after)];
+  const changes = sending.filter(({ step }) => lasting.includes((step as Order).app));
   const isUpdate = ({ step, selected, before }: Act) =>
     selected.some((host) => before.get(host)!.version?.payload === (step as Order).payload);
   return changes.some(({ step }) => (step as Order).app === app) && changes.every(isUpdate);
