@@ -9,7 +9,7 @@ import type { RollbackMark } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { labelOf } from "../model/version_identity.ts";
 import { earlierVersions } from "../rollback/alternatives.ts";
-import { type DeploymentHistory, quoted } from "../rollback/history.ts";
+import { type DeploymentHistory, lastRunOf, quoted } from "../rollback/history.ts";
 
 /** Hosts that return to the same version, and have the same updates since then. */
 export interface Group {
@@ -41,7 +41,14 @@ export function refusalText(
   const files = filesText([...new Set(affected.flatMap(({ updates }) => updates))]);
   const hosts = listNames(affected.flatMap(({ hosts }) => hosts.map(({ member }) => member)));
   const { version: main, hosts: [{ runs }] } = affected[0]! as Group & { hosts: [HostFiles] };
-  const commands = (keepsFiles: boolean) => commandsFor(groups, settings, word, keepsFiles);
+  // Naming the version would also move the hosts that a plain rollback leaves on another one.
+  const moved = new Set(groups.flatMap(({ hosts }) => hosts.map(({ member }) => member)));
+  const leavesOthers = word === undefined &&
+    history.hosts.values().some((host) =>
+      !moved.has(host.member) && (lastRunOf(host) ?? main).version !== main.version
+    );
+  const scope = leavesOthers ? { name: settings.name, filterNodes: [...moved], filterTags: {} } : settings;
+  const commands = (keepsFiles: boolean) => commandsFor(groups, scope, word, keepsFiles);
   if (settings.keepFiles && word === undefined && main.version === runs.at(-1)!.version) {
     const earlier = earlierVersions(history).find(({ version }) => version !== main.version);
     const command = earlier &&

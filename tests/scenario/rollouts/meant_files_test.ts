@@ -293,6 +293,11 @@ Deno.test("An archive may be renamed, but not replaced by an unrelated one", asy
   deepEqual([...world.host("a").runs.at(-1).files.keys()], ["app-1.3.tgz"]);
 });
 
+Deno.test("The advice of a plain rollback selects only the hosts that it would move", async () => {
+  const { story } = await play("v1 app=1 env=e1; v2 K app=3 fail=b; v2 K env=e4 @a; break v1; rb; paste; rb");
+  match(lastCommand(story.slice(story.lastIndexOf("$ rb"))), /^serf rollback -keep-files -node=a deploy /);
+});
+
 Deno.test("A signed version is only restored whole", async () => {
   const { player } = await play("v0 app=0");
   const { world } = player;
