@@ -70,6 +70,8 @@ export interface ServiceEvidence {
   /** The service's hosts that have failed or recently left, and how many of those the rollout selects. */
   readonly absent: readonly string[];
   readonly selectedAbsent: number;
+  /** How many hosts were absent earlier in the rollout, and are back without the service, as after a reboot. */
+  readonly booting: number;
   /**
    * The service's peak number of healthy hosts and of all hosts during the rollout. A live host whose last run failed
    * counts as healthy here, so that a bad version does not lower the minimum.

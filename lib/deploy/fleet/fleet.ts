@@ -180,12 +180,6 @@ export class Fleet implements LeaseChannel {
       const healthy = members.filter((member) => {
         const phase = byName.get(member)?.phase ?? "pending";
         if (failed.has(member)) return true;
-        // After a reboot, the agent is back before the service.
-        if (
-          before?.wereAbsent.has(member) && this.#offers(member, service) && !this.#isDrained(member, service)
-        ) {
-          return true;
-        }
         return serving.has(member)
           ? !isAtWork(phase)
           : phase === "pending" && this.#isReturning(member, service);
@@ -200,7 +194,10 @@ export class Fleet implements LeaseChannel {
       };
       this.#peaks.set(service, { ...peaks, wereAbsent: new Set([...before?.wereAbsent ?? [], ...absent]) });
       const selectedAbsent = absent.filter((member) => this.#maySelect(member)).length;
-      return [service, { serving, hosts, absent, selectedAbsent, ...peaks }];
+      const booting = [...before?.wereAbsent ?? []].filter((member) =>
+        hosts.has(member) && !healthy.includes(member)
+      ).length;
+      return [service, { serving, hosts, absent, selectedAbsent, booting, ...peaks }];
     }));
   }
 

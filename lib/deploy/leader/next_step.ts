@@ -253,12 +253,12 @@ function interrupted({ drains, checks }: HostEvidence, { settings }: FleetEviden
  * A rollback restores service, so it ignores hosts that are down, and needs no `-batch` for a single target.
  */
 function minimumOf(service: string, { services, settings, batch, targets }: FleetEvidence): number {
-  const { mostHealthy, mostOffering, absent, selectedAbsent } = services.get(service)!;
+  const { mostHealthy, mostOffering, absent, selectedAbsent, booting } = services.get(service)!;
   if (settings.minHealthy !== "") return amountOf(settings.minHealthy, mostOffering, Math.ceil);
   if (isRollback(settings)) return Number(mostHealthy >= 2 && batch < targets.length);
   const all = targets.length + selectedAbsent;
   const coversAll = settings.hasBatch && amountOf(settings.batch, all) >= all;
-  return Number(mostHealthy + absent.length >= 2 && !coversAll);
+  return Number(mostHealthy + absent.length + booting >= 2 && !coversAll);
 }
 
 /** The hosts that count towards each service's minimum. Hosts running an unproven version don't count. */

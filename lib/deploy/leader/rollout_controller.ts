@@ -156,7 +156,9 @@ export class RolloutController {
       isOutdated = false;
       const leased = new Set(targets);
       if (hasWaited || !state.plan.targets.every((member) => leased.has(member))) continue;
-      if (this.#firstTurn === undefined && await this.#followFiles()) continue;
+      const isUntouched = this.#firstTurn === undefined ||
+        state.trackers.every(({ phase }) => phase === "pending");
+      if (isUntouched && await this.#followFiles()) continue;
       if (isStopped()) break;
       await this.#beginTurn();
       return true;
@@ -264,8 +266,14 @@ export class RolloutController {
 
   /** A host that returns while the rollout waits for it needs the version too, but the plan lists it as down. */
   #withReturnedHosts(step: LeaderStep): LeaderStep {
-    const hasReturned = this.#awaited.some((member) =>
-      this.#cluster.roster.member(member)?.status === MemberStatus.alive
+    const { state: { plan, settings }, fleet } = this.#context;
+    // It may also have returned before the wait began.
+    const away = step.action === "wait" && step.shortage && !isRollback(settings)
+      ? [...plan.down, ...plan.left]
+      : [];
+    const hasReturned = [...this.#awaited, ...away].some((member) =>
+      this.#cluster.roster.member(member)?.status === MemberStatus.alive &&
+      !fleet.facts.get(member)?.isLeaving
     );
     if (hasReturned || step.action === "start") this.#awaited = [];
     else if (step.action === "wait") this.#awaited = step.shortage?.absent ?? [];

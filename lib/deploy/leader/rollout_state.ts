@@ -34,7 +34,7 @@ const CHANGED_PHASES: readonly TargetPhase[] = [
 ];
 
 export class RolloutState {
-  /** Only the choice of files changes the settings, and only before the first turn. */
+  /** Only the choice of files changes the settings, and only before the first host starts. */
   settings: Settings;
   end: RolloutEnd | undefined = undefined;
   readonly #fleet: Fleet;

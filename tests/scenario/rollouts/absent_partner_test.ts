@@ -1,4 +1,5 @@
 /** A rollout keeps the last healthy host in service while its partner is down. */
+import { DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { watchDns, webHosts } from "./fleets.ts";
 import { CI_FLAGS, releaseScenario } from "./releases.ts";
@@ -98,5 +99,41 @@ releaseScenario(
     await world.pass(3_000);
     await fleet.leave(w3);
     await fleet.rollOut("v1", "-wait=5s");
+  },
+);
+
+const DATABASE = { name: "db", copies: [{ service: "db", port: 5432 }], handlers: [DEPLOY] };
+
+for (const [command, expected] of [["rollback deploy", "v1"], ["rollout -retain deploy v3", "v3"]]) {
+  releaseScenario(
+    `A host that returns broken while '${command}' works on another service doesn't block it`,
+    [...webHosts(2), DATABASE],
+    async (fleet, w1, w2, db) => {
+      const { world, lb } = fleet;
+      await fleet.retain("v1", "v2");
+      await kill(fleet, w2);
+      for (const host of [w2, db]) host.application.stop();
+      await world.pass(7_000);
+      const running = world.type(lb, command.replace(" ", " -observe=10s -wait=30s "));
+      await world.reach(() => db.payloads.length === 3);
+      w2.start();
+      await fleet.finish(running);
+      await fleet.endsOn({ w1: expected, w2: expected, db: expected }, expected);
+    },
+  );
+}
+
+releaseScenario(
+  "A rollout changes no host if one with its own files returns during the wait",
+  webHosts(2, { handlers: [{ ...DEPLOY, files: true }] }),
+  async (fleet, w1, w2) => {
+    await fleet.rollOut("v1", fleet.file("v1"));
+    await fleet.rollOut("v1", "-node=w2", fleet.file("own"));
+    await fleet.leave(w2);
+    const waiting = fleet.begin("v2", "-keep-files");
+    await fleet.world.pass(5_000);
+    await fleet.start(w2);
+    match((await fleet.finish(waiting)).output, /could change the file app on w[12]/);
+    deepEqual([waiting.exitCode, w1.payloads, w2.payloads], [1, ["v1"], ["v1", "v1"]]);
   },
 );

@@ -52,6 +52,7 @@ function stepFor(
         hosts,
         absent,
         selectedAbsent: absent.length,
+        booting: 0,
         mostHealthy: hosts.size,
         mostOffering: hosts.size,
       }];
