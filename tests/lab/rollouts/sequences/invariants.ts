@@ -266,7 +266,10 @@ function* runsOtherCode(act: Act, order: Order, past: Past): Findings {
       )
         .flatMap(({ step }) => isOrder(step) && step.payload === version.payload ? step.app ?? [] : []);
     const codes = [codesSentTo([host]), codesSentTo(act.selected)].find(({ length }) => length > 0);
-    if (codes?.includes(version.app!) === false) {
+    // The host missed a successful rollout of this version, and the code that followed has been rolled back.
+    const isCatchUp = past.succeeded.has(version.text, host) &&
+      act.before.values().every((each) => !codes?.includes(each.version?.app ?? ""));
+    if (codes?.includes(version.app!) === false && !isCatchUp) {
       yield `${host} runs ${version.text}, sent with the code ${codes}`;
     }
   }
