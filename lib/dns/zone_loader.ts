@@ -6,8 +6,8 @@ import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { Zone } from "./zone.ts";
 
-/** A step takes about 15 ms. */
-const STEP_RECORDS = 5_000;
+/** A step takes about 10 ms. A request can wait for two steps and a garbage collection. */
+const STEP_RECORDS = 2_500;
 const STEP_QUERIES = 64;
 /**
  * The time between steps, in which the agent reads its sockets. While the index grows, the garbage collector's own steps
