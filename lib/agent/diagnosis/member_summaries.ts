@@ -10,6 +10,8 @@ import { MEMBER_STATUS_NAMES, MemberStatus } from "../../serf/members/member.ts"
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import { decodeTags, readNews } from "../../serf/members/tags.ts";
 
+type Copies = MemberSummary["copies"];
+
 const NO_TAGS = Object.freeze({});
 
 /** A member gets new metadata for every change, such as a drain, so an entry cannot be outdated. */
@@ -25,8 +27,10 @@ export function summariesOf(
   service: string,
   others: readonly MemberSummary[],
 ): MemberSummary[] {
-  const summaries = members.map(({ name, address, status, meta }) => {
-    const news = newsIn(meta);
+  const news = members.map(newsOf);
+  const services = service === "" ? checkedServices([...news, ...others]) : new Set([service]);
+  return members.map(({ name, address, status, meta }, i) => {
+    const { copies, failedRuns } = news[i] ?? {};
     const { failures, returns, refutations } = history.countsOf(name);
     return {
       name,
@@ -36,23 +40,33 @@ export function summariesOf(
       failures,
       returns,
       refutations,
-      copies: news?.copies,
-      failedRuns: news?.failedRuns,
-      tags: NO_TAGS,
+      copies,
+      failedRuns,
+      tags: checksAll(copies, services) ? NO_TAGS : uncheckedTags(meta, copies, services),
     };
   });
-  const services = service === "" ? checkedServices([...summaries, ...others]) : new Set([service]);
-  summaries.forEach((summary, i) => {
-    const isNeeded = (key: string) =>
-      services.has(key) && !summary.copies?.some((copy) => copy.service === key);
-    if (!services.values().some(isNeeded)) return;
-    const tags = decodeTags(members[i]!.meta, isNeeded);
-    if (tags.size > 0) summary.tags = Object.fromEntries(tags);
-  });
-  return summaries;
 }
 
-function newsIn(meta: Uint8Array): ServiceNews | undefined {
+function checksAll(copies: Copies, services: ReadonlySet<string>): boolean {
+  for (const service of services) if (!checks(copies, service)) return false;
+  return true;
+}
+
+function checks(copies: Copies, service: string): boolean {
+  for (const copy of copies ?? []) if (copy.service === service) return true;
+  return false;
+}
+
+function uncheckedTags(
+  meta: Uint8Array,
+  copies: Copies,
+  services: ReadonlySet<string>,
+): MemberSummary["tags"] {
+  const tags = decodeTags(meta, (key) => services.has(key) && !checks(copies, key));
+  return tags.size === 0 ? NO_TAGS : Object.fromEntries(tags);
+}
+
+function newsOf({ meta }: MemberRecord): ServiceNews | undefined {
   if (!decoded.has(meta)) decoded.set(meta, readNews(meta));
   return decoded.get(meta);
 }
