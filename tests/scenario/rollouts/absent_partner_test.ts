@@ -108,7 +108,7 @@ for (const [command, expected] of [["rollback deploy", "v1"], ["rollout -retain 
   releaseScenario(
     `A host that returns broken while '${command}' works on another service doesn't block it`,
     [...webHosts(2), DATABASE],
-    async (fleet, w1, w2, db) => {
+    async (fleet, _w1, w2, db) => {
       const { world, lb } = fleet;
       await fleet.retain("v1", "v2");
       await kill(fleet, w2);
