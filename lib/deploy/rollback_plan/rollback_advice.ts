@@ -109,7 +109,10 @@ export class RollbackAdvice {
     for (const suggestion of safe.take(ASKED_MAX)) {
       const { main } = suggestion.routes;
       const payload = await payloadOf(this.#leader, history, main).catch(() => undefined);
-      if (payload !== undefined && await this.#hasFilesOf(main)) return suggestion;
+      if (payload === undefined || !await this.#hasFilesOf(main)) continue;
+      const mark = markReleasesAfter(history, suggestion.word);
+      const files = mark.instead && await RollbackFiles.of(this.#leader, history);
+      if (!files || !await files.spreadsKeptUpdate(mark, suggestion.routes)) return suggestion;
     }
     return undefined;
   }

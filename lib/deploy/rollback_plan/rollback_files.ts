@@ -17,7 +17,7 @@ import {
 } from "../file_sets/file_rule.ts";
 import { contentsOf } from "../file_sets/origin_finder.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { filesText, rollbackToCommand, type Selection } from "../model/advised_command.ts";
+import type { Selection } from "../model/advised_command.ts";
 import { differingFiles, type Grant, hostList, lineageOf, namesIn } from "../model/origins.ts";
 import { byRevision, restoredBy, type RollbackMark } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
@@ -27,7 +27,14 @@ import { type DeploymentHistory, quoted, undoneBy } from "../rollback/history.ts
 import { reasonsToAvoid, rollbacksOf } from "../rollback/outcomes.ts";
 import { RollbackRule } from "../rollback/rollback_rule.ts";
 import type { Routes } from "../rollback/routes.ts";
-import { type AskedRollback, commandsFor, type Group, isSigned, refusalText } from "./update_groups.ts";
+import {
+  type AskedRollback,
+  commandsFor,
+  type Group,
+  isSigned,
+  refusalText,
+  unsentUpdateText,
+} from "./update_groups.ts";
 
 /** The most undone sets that a grant lists, newest first. A host with an older one refuses its catch-up. */
 const UNDONE_MAX = 32;
@@ -69,7 +76,8 @@ export class RollbackFiles {
     const isWhole = settings.isAutomatic || !settings.keepFiles && word !== restoredBy(mark)?.version;
     const main = routes.main.files ? await this.#targets.describe({ ...routes.main, holder: "" }) : undefined;
     if (main && mark.instead) {
-      const updates = await this.#updatesKeptIn(main, asked, groups);
+      const { updates, others } = await this.#updatesKeptIn(main, mark, groups);
+      if (others.length > 0) throw new Error(unsentUpdateText(asked, main, groups, updates, others));
       if (first === undefined) {
         return {
           mark,
@@ -121,15 +129,19 @@ export class RollbackFiles {
     return own.length === 0 ? {} : { to: identityOf(version), ...first && { since: first.revision } };
   }
 
-  /**
-   * The updates in a set that an earlier `-keep-files` made, possibly for other hosts.
-   * @throws {Error} if a host would get one that was not sent to it.
-   */
+  /** True if {@linkcode choose} would refuse these routes, because the set has another host's kept update. */
+  async spreadsKeptUpdate(mark: RollbackMark, { main, destinations }: Routes): Promise<boolean> {
+    const set = mark.instead && await this.#targets.describe({ ...main, holder: "" });
+    return !!set &&
+      (await this.#updatesKeptIn(set, mark, await this.#groups(destinations, false))).others.length > 0;
+  }
+
+  /** The updates in a set that an earlier `-keep-files` made, and the hosts that would get one without being sent it. */
   async #updatesKeptIn(
     set: Candidate,
-    { settings, mark }: AskedRollback,
+    mark: RollbackMark,
     groups: readonly Group[],
-  ): Promise<string[]> {
+  ): Promise<{ updates: string[]; others: string[] }> {
     const base = await this.#targets.describe({ ...mark.to!, holder: "" });
     const updates = set.origins.files
       .filter(({ name, key, updatedAt }) => base ? lineageOf(base.origins, name).key !== key : updatedAt)
@@ -140,22 +152,7 @@ export class RollbackFiles {
         !isGranted(set.origins.grants, name, member)
       )
     ).map(({ member }) => member);
-    if (others.length === 0) return updates;
-    const { version, files } = mark.to!;
-    const flags = groups.some(({ updates }) => updates.length > 0) ? ["-keep-files"] : [];
-    throw new Error(
-      `${quoted(set)} has an update of the ${filesText(updates)} that was not sent to ${
-        listNames(others)
-      }. ` +
-        `To roll back without it, run: ${
-          rollbackToCommand(
-            settings.name,
-            { filterNodes: others, filterTags: {} },
-            `${version}@${files}`,
-            flags,
-          )
-        }`,
-    );
+    return { updates, others };
   }
 
   /** The settings for a set with kept updates, which are meant only for the hosts that they were sent to. */

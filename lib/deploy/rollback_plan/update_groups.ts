@@ -71,6 +71,24 @@ export function refusalText(
     : `${text}. To restore all the old files, run \`${restore}\`. To keep the update, run: ${keep}`;
 }
 
+/** @param others the hosts that were not sent the updates which an earlier `-keep-files` put into the set. */
+export function unsentUpdateText(
+  { settings, mark }: AskedRollback,
+  set: Candidate,
+  groups: readonly Group[],
+  updates: readonly string[],
+  others: readonly string[],
+): string {
+  const { version, files } = mark.to!;
+  const flags = groups.some(({ updates }) => updates.length > 0) ? ["-keep-files"] : [];
+  const selection = { filterNodes: others, filterTags: {} };
+  const command = rollbackToCommand(settings.name, selection, `${version}@${files}`, flags);
+  return `${quoted(set)} has an update of the ${filesText(updates)} that was not sent to ${
+    listNames(others)
+  }. ` +
+    `To roll back without it, run: ${command}`;
+}
+
 /** One command for each group. */
 export function commandsFor(
   groups: readonly Group[],

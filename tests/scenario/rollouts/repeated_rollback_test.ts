@@ -33,3 +33,10 @@ Deno.test("A host that keeps an update of another file doesn't get the first hos
   equal(await paste(player, /run: (serf .*)$/m.exec(output)[1]), "v1(1,own) v1(1,e1), retained v2");
   equal(world.host("b").runs.at(-1).files.has("conf"), true);
 });
+
+Deno.test("A refused rollback doesn't suggest a set that has another host's kept update", async () => {
+  const { act, end, story } = await play(
+    "v1 R app=1 env=e1; v2 R K stop=1; v2 K app=3 @a; rb; paste; v4 R K app=8; rb; paste",
+  );
+  equal(`${end}, exit ${act.exitCode}`, "v1(1,e1) v1(1,e1), retained v1, exit 0", story);
+});

@@ -131,8 +131,14 @@ function* passesOver(act: Act, order: Order, past: Past): Findings {
     const worked = past.workedOn(host).filter(({ payload }) => isUnasked(act) || payload === act.named)
       .filter((each) => !isReplaced(each))
       .map(({ text }) => text);
+    // A rollback has named it again, and it has failed on every host that tried.
+    const hasFailedAgain = (text: string) => {
+      const last = past.acts.findLast(({ runs }) => runs.some((run) => run.version.text === text))!;
+      return last.step.kind === "rollback" && last.runs.every(({ hasSucceeded }) => !hasSucceeded);
+    };
     const isOut = (text: string) =>
-      text === past.lastChange(act.selected)?.version.text || text === act.before.get(host)!.version?.text ||
+      hasFailedAgain(text) || text === past.lastChange(act.selected)?.version.text ||
+      text === act.before.get(host)!.version?.text ||
       (isPlainRollback(act) ? [host] : act.selected).some((each) => isWrongFor(text, each, past)) ||
       !isPlainRollback(act) && (isDoubtful(text, act, past) || isDeleted(text, act, past));
     const isEarlier = (text: string) =>
