@@ -163,9 +163,11 @@ function* movesBystander(act: Act, _order: Order, past: Past): Findings {
       continue;
     }
     // A suggestion may also take a host off a version that has failed elsewhere.
-    if (had !== undefined && (isPlainRollback(act) ? past.takenBack : past.markedBad).has(had.text, host)) {
-      continue;
-    }
+    const isBad = (text: string) =>
+      isPlainRollback(act)
+        ? past.takenBack.has(text, host)
+        : past.markedBad.has(text, host) || past.hasOnlyFailedOnSomeHost(text);
+    if (had !== undefined && isBad(had.text)) continue;
     yield `${host} goes from ${had?.text} to ${version.text}, but the last change is ${
       past.lastChange(act.selected)?.version.text
     }`;

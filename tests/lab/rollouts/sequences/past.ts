@@ -118,6 +118,12 @@ export class Past {
       act.before.get(host)!.isWorking);
   }
 
+  hasOnlyFailedOnSomeHost(text: string): boolean {
+    return this.acts.flatMap(({ runs }) => runs).some(({ host, version }) =>
+      version.text === text && !this.workedOn(host).some((each) => each.text === text)
+    );
+  }
+
   hasRun({ text }: Version): boolean {
     return this.versions.some((each) => each.text === text);
   }
