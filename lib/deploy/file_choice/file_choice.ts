@@ -68,6 +68,15 @@ export class FileChoice {
     return targets === undefined ? settings : await this.#choose(fleet, settings, targets, turn);
   }
 
+  /** The targets that may refuse the files of the final choice. Without a common set, a host needs one of its own. */
+  async refusers(fleet: Fleet, settings: Settings): Promise<string[]> {
+    const { version, files, origins, meant } = settings;
+    const { hosts = [] } = await this.#ask(fleet, settings) ?? {};
+    return hosts.filter((host) =>
+      origins ? unmeantFiles(host, { version, files, origins }, meant).length > 0 : !ownSetOf(host, version)
+    ).map(({ member }) => member);
+  }
+
   /** @returns undefined if there is nothing to choose. */
   async #ask(fleet: Fleet, settings: Settings): Promise<TargetFiles | undefined> {
     const { members, facts } = fleet;

@@ -53,6 +53,8 @@ export class RolloutController {
   #firstTurn: Revision | undefined = undefined;
   /** The hosts that are down, and that the rollout is waiting for. */
   #awaited: readonly string[] = [];
+  /** The hosts that have returned, but that the plan still lists as down. */
+  #leftOut: ReadonlySet<string> = new Set();
   #isFailure = false;
   #retentionError: string | undefined = undefined;
 
@@ -156,9 +158,7 @@ export class RolloutController {
       isOutdated = false;
       const leased = new Set(targets);
       if (hasWaited || !state.plan.targets.every((member) => leased.has(member))) continue;
-      const isUntouched = this.#firstTurn === undefined ||
-        state.trackers.every(({ phase }) => phase === "pending");
-      if (isUntouched && await this.#followFiles()) continue;
+      if (state.isUntouched && await this.#followFiles()) continue;
       if (isStopped()) break;
       await this.#beginTurn();
       return true;
@@ -223,11 +223,29 @@ export class RolloutController {
   async #planAgain(): Promise<void> {
     const { state, fleet } = this.#context;
     await findTargets(this.#leader, fleet, state.settings);
+    await this.#leaveOutRefusers();
     const plan = await planRollout(this.#leader, fleet, state.settings, state.plan.id, this.#firstTurn);
-    state.applyPlan(this.#firstTurn === undefined ? plan : withIntentOf(state.plan, plan));
+    state.applyPlan({
+      ...state.isUntouched || state.plan.isRepair ? plan : withIntentOf(state.plan, plan),
+      down: [...plan.down, ...this.#leftOut],
+    });
     if (state.plan.targets.length === 0) {
       throw new Error("No targets remain after the wait. Check 'serf members'");
     }
+  }
+
+  /**
+   * Once a host has started, it is too late to refuse the rollout. If the files are not meant for a host that has
+   * returned since, the host stays out, because its refusal would count as a failure of the version.
+   */
+  async #leaveOutRefusers(): Promise<void> {
+    const { state: { plan, settings, isUntouched }, fleet, files } = this.#context;
+    const away = new Set([...plan.down, ...plan.silent, ...plan.left]);
+    const { targets } = fleet.members;
+    const isDue = !isUntouched && targets.some((member) => away.has(member));
+    const refusers = isDue ? await files.choice?.refusers(fleet, settings) ?? [] : [];
+    this.#leftOut = new Set(refusers.filter((member) => away.has(member)));
+    fleet.members = { ...fleet.members, targets: targets.filter((member) => !this.#leftOut.has(member)) };
   }
 
   /** The main loop. Chooses and executes steps until the rollout is over. */
@@ -273,7 +291,7 @@ export class RolloutController {
       : [];
     const hasReturned = [...this.#awaited, ...away].some((member) =>
       this.#cluster.roster.member(member)?.status === MemberStatus.alive &&
-      !fleet.facts.get(member)?.isLeaving
+      !fleet.facts.get(member)?.isLeaving && !this.#leftOut.has(member)
     );
     if (hasReturned || step.action === "start") this.#awaited = [];
     else if (step.action === "wait") this.#awaited = step.shortage?.absent ?? [];
@@ -416,10 +434,10 @@ export class RolloutController {
 }
 
 /**
- * Keeps the first turn's decision on whether the rollout is a release. A later plan cannot tell, because the rollout's
- * own runs have changed the good versions by then.
+ * Keeps a release a release. A later plan could take it for a repair, because the rollout's own runs have changed the
+ * good versions by then.
  */
-function withIntentOf({ isRepair, isRepeat, fallback }: RolloutPlan, plan: RolloutPlan): RolloutPlan {
+function withIntentOf({ isRepeat, fallback }: RolloutPlan, plan: RolloutPlan): RolloutPlan {
   const { isRepair: _isRepair, isRepeat: _isRepeat, fallback: _fallback, ...rest } = plan;
-  return { ...rest, ...isRepair && { isRepair }, ...isRepeat && { isRepeat }, ...fallback && { fallback } };
+  return { ...rest, ...isRepeat && { isRepeat }, ...fallback && { fallback } };
 }

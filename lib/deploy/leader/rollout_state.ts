@@ -76,6 +76,11 @@ export class RolloutState {
     return outcomeOf(this.#plan, this.#results, this.end, this.settings.retain);
   }
 
+  /** True until a host is started or skipped. Until then, a new plan may change what the rollout does. */
+  get isUntouched(): boolean {
+    return this.#trackers.every(({ phase }) => phase === "pending");
+  }
+
   /** True once a host is known to have started its handlers. */
   get hasChangedHost(): boolean {
     return this.#trackers.some(({ phase }) => CHANGED_PHASES.includes(phase)) ||

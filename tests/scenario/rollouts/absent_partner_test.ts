@@ -137,3 +137,46 @@ releaseScenario(
     deepEqual([waiting.exitCode, w1.payloads, w2.payloads], [1, ["v1"], ["v1", "v1"]]);
   },
 );
+
+for (const [how, takeDown] of [["failed", kill], ["left", (fleet, host) => fleet.leave(host)]]) {
+  for (const [state, exitCode, last] of [["healthy", 2, "v2"], ["broken", 1, "v1"]]) {
+    releaseScenario(
+      `A host with its own files that had ${how}, and returns ${state} halfway through a rollout, undoes nothing`,
+      [...webHosts(2), DATABASE].map((host) => ({ ...host, handlers: [{ ...DEPLOY, files: true }] })),
+      async (fleet, w1, w2, db) => {
+        await fleet.rollOut("v1", "-retain", fleet.file("v1"));
+        fleet.lb.largeFiles.inputs.set("extra", new Uint8Array(1));
+        await fleet.rollOut("v1", "-node=w2", "-keep-files", "-file=extra");
+        await takeDown(fleet, w2);
+        const waiting = fleet.begin("v2", "-auto-rollback", "-wait=40s", fleet.file("v2"));
+        await fleet.world.reach(() => db.payloads.length === 2);
+        await fleet.world.pass(15_000);
+        if (state === "broken") w2.application.stop();
+        await fleet.start(w2);
+        match((await fleet.finish(waiting)).output, /Down: w2/);
+        deepEqual(
+          [waiting.exitCode, w1.payloads.at(-1), w2.payloads, db.payloads],
+          [exitCode, last, ["v1", "v1"], ["v1", "v2"]],
+        );
+      },
+    );
+  }
+}
+
+for (const others of [[], [DATABASE]]) {
+  releaseScenario(
+    `A repair becomes a release if a canary returns ${others.length > 0 ? "halfway" : "before it starts"}`,
+    [...webHosts(2), ...others],
+    async (fleet, w1, w2) => {
+      await fleet.retain("v1");
+      await fleet.rollOut("v2", "-node=w2");
+      await kill(fleet, w2);
+      const waiting = fleet.begin("v1", "-auto-rollback");
+      await fleet.world.pass(20_000);
+      await fleet.start(w2);
+      equal((await fleet.finish(waiting)).exitCode, 0);
+      await fleet.rollBack();
+      deepEqual([w1.payloads.at(-1), w2.payloads], ["v1", ["v1", "v2", "v1", "v2"]]);
+    },
+  );
+}
