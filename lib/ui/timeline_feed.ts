@@ -65,7 +65,9 @@ export class TimelineFeed {
   onEvent(event: SourceEvent, members: ReadonlyMap<string, MemberReport>): void {
     const isAlone = () => members.values().filter(({ status }) => status === "alive").drop(1).next().done;
     const isJoin = event.event === "member-join";
-    const newcomers = isJoin ? event.members.filter(({ name }) => !members.has(name)) : [];
+    // A report that is newer than the event already lists the member.
+    const isNew = (name: string) => !members.has(name) || wasFoundAlive(this.#self, members.get(name)!);
+    const newcomers = isJoin ? event.members.filter(({ name }) => isNew(name)) : [];
     if (newcomers.length > 0 && isAlone()) this.#metAtMs = event.atMs;
     const mayBeOld = isCatchingUp(
       { ...this.#self, joined: { addresses: [], atMs: this.#metAtMs } },
@@ -81,7 +83,7 @@ export class TimelineFeed {
       this.#add({ ...activityOf(event, this.#nextId()), mayBeLate: true });
       this.#merge();
     } else if (isJoin && mayBeOld) {
-      const returned = event.members.filter(({ name }) => members.has(name));
+      const returned = event.members.filter(({ name }) => !isNew(name));
       if (returned.length > 0) this.#add(activityOf({ ...event, members: returned }, this.#nextId()));
     } else this.#add(activityOf(event, this.#nextId()));
     if (!("members" in event)) return;
