@@ -1,13 +1,14 @@
 /** Copies of a valid certificate that no real server would send. These tests need `openssl`. */
 import { Buffer } from "node:buffer";
 import type { TLSSocket } from "node:tls";
-import { skipsSomeVerification, verifyChain } from "../../lib/platform/net/tls_chain.ts";
+import { verifyChain } from "../../lib/platform/net/tls_chain.ts";
 import { rejects } from "../support/assert.ts";
 import { Certificates } from "../support/certificates.ts";
 import { derOf } from "../support/v1_certificates.ts";
 
 Deno.test("e2e: a copied certificate with a damaged envelope is refused", {
-  ignore: !skipsSomeVerification(),
+  // The check uses parts of `X509Certificate` that Deno 2.4 lacks, and only Deno 2.9 needs it.
+  ignore: !Deno.version.deno.startsWith("2.9."),
 }, async () => {
   using made = new Certificates();
   const root = await made.authority("root");
