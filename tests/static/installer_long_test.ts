@@ -77,7 +77,7 @@ testInstaller(
     await expect(
       `mkdir -p /run/systemd/system; ${INSTALL} -dir=/etc/serf`,
       0,
-      /needs systemd 244[^]*^serf1:/m,
+      /needs systemd 244[^]*^serf2:/m,
     );
     await expect(INSTALL, 0, /is installed already/);
     await expect("sort -u /calls", 0, /^--version\n$/);
