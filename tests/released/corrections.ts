@@ -2,11 +2,18 @@
 import { type Differences, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
+const EARLIER_KEY_WARNING =
+  "An agent without a snapshot warns about its configured key from the switch on, not only after its removal.";
+
 export const CORRECTIONS: Differences = {
-  commands: [...RUNS.commands],
+  commands: [...RUNS.commands, [
+    EARLIER_KEY_WARNING,
+    /Warning: k: The configuration still has (?:an old|the removed) key\. .*\n/,
+    "",
+  ]],
   starts: [...RUNS.starts],
   records: [...RUNS.records, [
-    "An agent without a snapshot warns about its configured key from the switch on, not only after its removal.",
+    EARLIER_KEY_WARNING,
     /"x":"The configuration still has (?:an old|the removed) key\. [^"]*"/,
     "",
   ]],

@@ -215,6 +215,9 @@ export const CLUSTER_LINES: readonly CommandLine[] = to(HOSTS.a, [
   ["rtt", "zork"],
   ["rtt", 'z"\u00e9\t\u{1f600}\u2028'],
   ["rtt", "a", ""],
+  // These come before any change, because they would print its delayed event.
+  ["monitor", "-log-level=bogus"],
+  ["monitor", "-log-level="],
   ["join", HOSTS.b],
   ["join", "-replay", `${HOSTS.b}:7946`, HOSTS.a],
   ["join", "127.0.30.250:1"],
@@ -230,8 +233,6 @@ export const CLUSTER_LINES: readonly CommandLine[] = to(HOSTS.a, [
   ["tags", "-set", `big=${"x".repeat(600)}`],
   ["tags", "-set", "dc=a=b", "-set", "empty=", "-delete", "dc", "-delete", "old"],
   ["members", "-name=a", "-tag", "dc=a=b", "-status", "alive", "-format=json"],
-  ["monitor", "-log-level=bogus"],
-  ["monitor", "-log-level="],
   ["leave", "-x"],
 ]);
 
