@@ -9,7 +9,7 @@ version=${HASHICORP_VERSION:-v0.11.0}
 clients=$(realpath "$(dirname "$0")/../../tests/published/clients")
 
 [ -x "$directory/env/bin/go" ] ||
-  micromamba create -y -q -p "$directory/env" -c conda-forge go-nocgo=1.26 python=3.11 pip >/dev/null
+  micromamba create -y -q -p "$directory/env" -c conda-forge go-nocgo python=3.15 pip >/dev/null
 export PATH=$directory/env/bin:$PATH
 
 npm install --prefix="$directory" --ignore-scripts --no-audit --no-fund --loglevel=error \
@@ -20,8 +20,8 @@ npm install --prefix="$directory" --ignore-scripts --no-audit --no-fund --loglev
 python -m pip install --quiet --root-user-action=ignore \
   serfclient==1.2.0 asyncserf==0.21.1 msgpack==0.6.2 setuptools==80.9.0 anyio==3.7.1 async_generator==1.10
 
-# A future release may need a newer Go, which the go command then downloads.
-export GOTOOLCHAIN=auto GOBIN=$directory/bin
+# The go command downloads this version, or a newer one if a future release needs it.
+export GOTOOLCHAIN=go1.27.5+auto GOBIN=$directory/bin
 unset GOROOT
 go install -ldflags='-s -w' "github.com/hashicorp/serf/cmd/serf@$version"
 module=$(mktemp -d)

@@ -57,8 +57,8 @@ const damaged = fc.tuple(
     return copy;
   });
 
-Deno.test("fuzz: messages from outside the cluster do not break Serf, and its responses keep their size limit", () => {
-  fc.assert(
+Deno.test("fuzz: messages from outside the cluster do not break Serf, and its responses keep their size limit", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(message, damaged), { maxLength: 30 }), (messages) => {
       const f = partsFixture(["a", "b", "c"], {}, { keyring: new Keyring([new Uint8Array(32)]) });
       f.querySender.send("own", new Uint8Array(0), {

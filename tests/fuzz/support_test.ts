@@ -1,6 +1,6 @@
 /** Tests the fuzzer with decoders that have one bug each. */
 import { equal, match, ok, rejects } from "../support/assert.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { WireError } from "../../lib/base/errors.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { BATCH_CASES, FuzzFailure, runBatch } from "./support/fuzz_run.ts";

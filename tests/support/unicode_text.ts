@@ -1,5 +1,5 @@
 /** Random text for property tests. fast-check's own generator for such text needs seconds to start. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const codePoint = fc.oneof(
   { weight: 3, arbitrary: fc.integer({ min: 0, max: 0x7f }) },

@@ -59,7 +59,7 @@ async function verifyRsa(
 ): Promise<boolean> {
   const [modulus, exponent] = pairIn(valuesIn(key.content)[1]!.content.subarray(1));
   if (modulus.length > MODULUS_BYTES_MAX || exponent.length > EXPONENT_BYTES_MAX) return false;
-  const rsa = await import("npm:micro-rsa-dsa-dh@0.2.3/rsa.js");
+  const rsa = await import("npm:micro-rsa-dsa-dh@0.4.1/rsa.js");
   const hash = (await import("npm:@noble/hashes@2.5.1/sha2.js"))[`sha${hashBits}`];
   const publicKey = { n: BigInt(`0x${modulus.toString("hex")}`), e: BigInt(`0x${exponent.toString("hex")}`) };
   const schemes = [rsa[`PKCS1_SHA${hashBits}`], rsa.PSS(hash, rsa.mgf1(hash), hashBits / 8)];

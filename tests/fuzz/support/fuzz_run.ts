@@ -59,7 +59,7 @@ export async function runBatch(target: Target, seed: number, index: number): Pro
   const random = new SeededRandom(seed, stream);
   const mutator = new Mutator(random, target.words, target.msgpackAt);
   const subject = target.begin();
-  const values = generatedValues(target, hashText(`${seed}/${stream}`));
+  const values = await generatedValues(target, hashText(`${seed}/${stream}`));
   const corpus = [...target.seeds];
   const startMs = threadCpuMs();
   let refused = 0;
@@ -114,9 +114,9 @@ async function checkWidened(
   }
 }
 
-function generatedValues(target: Target, seed: number): readonly unknown[] {
+async function generatedValues(target: Target, seed: number): Promise<readonly unknown[]> {
   if (target.generated === undefined) return [];
-  return fc.sample(target.generated, { seed, numRuns: GENERATED_CASES });
+  return await fc.sample(target.generated, { seed, numRuns: GENERATED_CASES });
 }
 
 /**

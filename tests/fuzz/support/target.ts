@@ -1,5 +1,5 @@
 /** The interface of a target: one decoder, or a part of the program that receives messages. */
-import type fc from "fast-check";
+import type * as fc from "fast-check";
 
 /** A class of errors. */
 // deno-lint-ignore no-explicit-any

@@ -43,19 +43,19 @@ export type Limits = Readonly<Record<string, number>>;
  * @param seeds complete messages, first byte included.
  * @param limits the limits of numeric fields. The decoders must refuse larger numbers.
  */
-export function family(
+export async function family(
   name: string,
   codecs: ReadonlyMap<number, Codec>,
   seeds: readonly Uint8Array[],
   words: readonly string[],
   limits: Limits = {},
-): Target {
+): Promise<Target> {
   const generated = [...codecs].filter(([, each]) => each.generated !== undefined).map(([type, each]) =>
     each.generated!.map((value) => ({ type, value }))
   );
   return {
     name,
-    seeds: [...excessive(codecs, limits), ...seeds],
+    seeds: [...await excessive(codecs, limits), ...seeds],
     words: [...words.map((word) => new TextEncoder().encode(word)), ...LOADED],
     msgpackAt: 1,
     isWidenable: true,
@@ -85,13 +85,17 @@ function familySubject(codecs: ReadonlyMap<number, Codec>, limits: Limits): Subj
 }
 
 /** Messages in which one number exceeds its limit. The decoders must refuse all these messages. */
-function excessive(codecs: ReadonlyMap<number, Codec>, limits: Limits): Uint8Array[] {
-  return [...codecs].flatMap(([type, { encode, generated }]) => {
-    if (encode === undefined || generated === undefined) return [];
-    return fc.sample(generated, { seed: 1, numRuns: 2 }).flatMap((value) =>
-      [...exceeding(value, limits)].map((each) => written((writer) => encode(writer.byte(type), each)))
-    );
-  });
+async function excessive(codecs: ReadonlyMap<number, Codec>, limits: Limits): Promise<Uint8Array[]> {
+  const messages: Uint8Array[] = [];
+  for (const [type, { encode, generated }] of codecs) {
+    if (encode === undefined || generated === undefined) continue;
+    for (const value of await fc.sample(generated, { seed: 1, numRuns: 2 })) {
+      for (const each of exceeding(value, limits)) {
+        messages.push(written((writer) => encode(writer.byte(type), each)));
+      }
+    }
+  }
+  return messages;
 }
 
 /** Copies of a value, each with one number beyond its limit. */

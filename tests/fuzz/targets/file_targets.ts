@@ -1,5 +1,5 @@
 /** Targets for files: several JSON formats, and the snapshot from snapshot_target.ts. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeConfig } from "../../../lib/agent/config/config_decoder.ts";
 import { ConfigError } from "../../../lib/support/config_error.ts";
 import { decodeFirstValue, decodeWholeText, GoJsonError } from "../../../lib/base/go_json.ts";

@@ -1,6 +1,6 @@
 /** Targets for memberlist's messages. */
 import { nodesOf } from "../../support/push_pull_nodes.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as messages from "../../../lib/memberlist/messages/messages.ts";
 import { MessageType } from "../../../lib/memberlist/messages/messages.ts";
 import type { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
@@ -156,9 +156,9 @@ export const MEMBERLIST_CODECS: ReadonlyMap<number, Codec> = new Map<number, Cod
   ],
 ]);
 
-const memberlistMessages = family("memberlist message", MEMBERLIST_CODECS, LEAVES, WORDS, LIMITS);
+const memberlistMessages = await family("memberlist message", MEMBERLIST_CODECS, LEAVES, WORDS, LIMITS);
 /** A target of its own, because it is the largest message that a host outside the cluster can send. */
-const pushPulls = family(
+const pushPulls = await family(
   "push/pull",
   new Map([[MessageType.pushPull, pushPull]]),
   [

@@ -1,5 +1,5 @@
 /** Targets of the RPC protocol: frames, and the bodies of requests and responses. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { WireError } from "../../../lib/base/errors.ts";
 import { FrameDecoder } from "../../../lib/rpc/frame_decoder.ts";
 import * as headers from "../../../lib/rpc/headers.ts";
@@ -278,7 +278,7 @@ function seedsOf(codecs: readonly Codec[], streams: readonly Uint8Array[]): Uint
 }
 
 const wellFramed = SENT.filter((stream) => outcomeOf(() => framesOf(stream, 4096)).error === undefined);
-const requests = family(
+const requests = await family(
   "RPC request",
   new Map(REQUESTS.entries()),
   seedsOf(REQUESTS, wellFramed),
@@ -298,6 +298,6 @@ const MEMBER_LIMITS = {
   delegateMax: 0xff,
   delegateCur: 0xff,
 };
-const answers = family("RPC reply", new Map(REPLIES.entries()), replySeeds, RPC_WORDS, MEMBER_LIMITS);
+const answers = await family("RPC reply", new Map(REPLIES.entries()), replySeeds, RPC_WORDS, MEMBER_LIMITS);
 
 export const RPC_TARGETS: readonly Target[] = [frames, requests, answers];

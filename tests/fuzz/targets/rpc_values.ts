@@ -1,5 +1,5 @@
 /** Generators and an encoder for arbitrary values, as in the records of RPC streams. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { RpcValue } from "../../../lib/rpc/rpc_value.ts";
 import type { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { bytes, flag, text, u53 } from "./family.ts";

@@ -1,5 +1,5 @@
 /** Targets for Serf's messages and their parts. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareBytewise } from "../../../lib/base/go_text.ts";
 import {
   decodeCoordinatePayload,
@@ -177,7 +177,7 @@ const WORDS = [
 ];
 const VERSION_LIMITS = { pMin: 0xff, pMax: 0xff, pCur: 0xff, dMin: 0xff, dMax: 0xff, dCur: 0xff };
 const LIMITS = { id: 0xffffffff, flags: 0xffffffff, port: 0xffff, relayFactor: 0xff, ...VERSION_LIMITS };
-const serfMessages = family("Serf message", CODECS, GOLDEN, WORDS, LIMITS);
+const serfMessages = await family("Serf message", CODECS, GOLDEN, WORDS, LIMITS);
 
 const tags: Target = {
   name: "tags",
@@ -211,7 +211,7 @@ const GENERATED_FILTERS: readonly fc.Arbitrary<serf.QueryFilter>[] = [
   fc.record({ kind: fc.constant("nodes"), names: texts }),
   fc.record({ kind: fc.constant("tag"), tag: text, expr: text }),
 ];
-const filters = family(
+const filters = await family(
   "query filter",
   new Map([0, 1].map((type): [number, Codec] => [
     type,
@@ -229,7 +229,7 @@ const filters = family(
 );
 
 const reader = new MsgpackReader();
-const coordinates = family(
+const coordinates = await family(
   "coordinate",
   new Map([[
     1,

@@ -1,5 +1,5 @@
 /** Compares the snapshot reader with a second, simpler implementation. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Address, parseIp } from "../../../lib/base/address.ts";
 import { splitHostPort } from "../../../lib/base/host_port.ts";
 import { compactText, replaySnapshot } from "../../../lib/serf/snapshot/snapshot_lines.ts";

@@ -1,5 +1,5 @@
 /** Creates targets that read text. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { ErrorClass, Target } from "../support/target.ts";
 
 /** The bytes of a text. */

@@ -1,5 +1,5 @@
 /** Targets for short texts of users and files. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeGoBase64 } from "../../../lib/base/go_base64.ts";
 import { ipText, parseIp } from "../../../lib/base/address.ts";
 import { OptionError } from "../../../lib/base/errors.ts";

@@ -1,5 +1,5 @@
 /** Targets for the wrappers of memberlist's messages, and for the readers that find the end of a message. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { WireError } from "../../../lib/base/errors.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { Keyring } from "../../../lib/memberlist/network/keyring.ts";

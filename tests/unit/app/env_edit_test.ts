@@ -40,10 +40,10 @@ Deno.test("editEnvFile() refuses binary values and oversized files, without quot
   throws(() => edit("", { A: "x".repeat(128 * 1024) }), /longer than 128 KiB/);
 });
 
-Deno.test("editEnvFile() stores any value unchanged or refuses it, and never changes another variable", () => {
+Deno.test("editEnvFile() stores any value unchanged or refuses it, and never changes another variable", async () => {
   const part = fc.constantFrom("'", '"', "`", "\\", "\\n", "\r", "\n", " ", "#", "$A", "x", "\u2028", "\nB=");
   let storedCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 6 }), (parts) => {
       const value = parts.join("");
       const edited = attempt(() => edit('A=\'1\'# it\'s "old"\nB="2"\n', { A: value, C: value }));

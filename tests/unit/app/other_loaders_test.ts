@@ -66,8 +66,8 @@ Deno.test("passwords, empty variables and literal values stay valid", () => {
   equal(doubtsAbout("UID=1000", true).length, 1);
 });
 
-Deno.test("wrapped base64 of any length is never read as two variables", () => {
-  fc.assert(fc.property(
+Deno.test("wrapped base64 of any length is never read as two variables", async () => {
+  await fc.assert(fc.property(
     fc.uint8Array({ minLength: 58, maxLength: 160 }),
     fc.constantFrom(/.{1,64}/g, /.{1,76}/g),
     (noise, line) => {
@@ -121,10 +121,10 @@ testHost("a rollout refuses a Procfile line that ends with a backslash", async (
   await host.deploy(await host.pack("v1", { procfile: "# \\\nweb: echo a\\\\" }));
 });
 
-Deno.test("what serf app env writes is neither expanded nor refused", () => {
+Deno.test("what serf app env writes is neither expanded nor refused", async () => {
   const part = fc.constantFrom("'", '"', "`", "\\", "\\n", "\r", "id ", "$B", "${B}", "$(id)", "${X}");
   let storedCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 5 }), (parts) => {
       const value = parts.join("");
       const text = attempt(() => edit("B=2\nA=1 # why\n", { A: value, C: value }));

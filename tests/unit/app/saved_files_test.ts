@@ -77,9 +77,11 @@ Deno.test("an error in .env gives the line number, but never the line's contents
   throws(() => parseEnvFile(Uint8Array.of(...bytes("A=1\nB=caf"), 0xe9)), /line 2: not valid text/);
 });
 
-Deno.test("any single-quoted value in .env is read unchanged", () => {
+Deno.test("any single-quoted value in .env is read unchanged", async () => {
   const text = fc.string({ unit: fc.constantFrom(...'a #"`\\$=\n\tn\u00e9') });
-  fc.assert(fc.property(text, text, (a, b) => deepEqual(variables(`A='${a}'\nB='${b}'\n`), { A: a, B: b })));
+  await fc.assert(
+    fc.property(text, text, (a, b) => deepEqual(variables(`A='${a}'\nB='${b}'\n`), { A: a, B: b })),
+  );
 });
 
 Deno.test("a value of the largest size is read", () => {

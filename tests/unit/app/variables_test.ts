@@ -6,7 +6,7 @@ import { fc } from "../../support/property.ts";
 
 const parse = (text: string) => parseEnvFile(new TextEncoder().encode(text));
 
-Deno.test("a .env file rebuilt from a version's script has the same variables as the original", () => {
+Deno.test("a .env file rebuilt from a version's script has the same variables as the original", async () => {
   const parts = fc.constantFrom(
     "'",
     '"',
@@ -26,7 +26,7 @@ Deno.test("a .env file rebuilt from a version's script has the same variables as
   const value = fc.tuple(fc.constantFrom("", "'", '"', "`"), fc.array(parts, { maxLength: 5 }))
     .map(([quote, inner]) => quote + inner.join("") + quote);
   let validCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, (a, b) => {
       const sent = attempt(() => parse(`A=${a}\nB=${b}\n`));
       if (sent === undefined) return;

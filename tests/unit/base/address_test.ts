@@ -43,13 +43,13 @@ Deno.test("parseIp() returns 4 bytes for v4-mapped text", () => {
   deepEqual(parseIp("::ffff:10.1.2.3"), new Uint8Array([10, 1, 2, 3]));
 });
 
-Deno.test("parseIp() and ipText() are inverse", () => {
-  fc.assert(fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (ip) => {
+Deno.test("parseIp() and ipText() are inverse", async () => {
+  await fc.assert(fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (ip) => {
     if (isV4Mapped(ip)) return;
     deepEqual(parseIp(ipText(ip)), ip);
   }));
-  fc.assert(fc.property(fc.ipV4(), (text) => equal(ipText(parseIp(text)!), text)));
-  fc.assert(
+  await fc.assert(fc.property(fc.ipV4(), (text) => equal(ipText(parseIp(text)!), text)));
+  await fc.assert(
     fc.property(fc.ipV6(), (text) => equal(ipText(parseIp(ipText(parseIp(text)!))!), ipText(parseIp(text)!))),
   );
 });

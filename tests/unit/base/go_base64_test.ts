@@ -31,8 +31,8 @@ Deno.test("decodeGoBase64() ignores line breaks and unused bits", () => {
   equal(decodeGoBase64("").length, 0);
 });
 
-Deno.test("decodeGoBase64() returns the encoded bytes", () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 70 }), (bytes) => {
+Deno.test("decodeGoBase64() returns the encoded bytes", async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 70 }), (bytes) => {
     deepEqual(decodeGoBase64(Buffer.from(bytes).toString("base64")), bytes);
   }));
 });

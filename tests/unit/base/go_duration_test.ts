@@ -85,8 +85,8 @@ Deno.test("formatGoDuration() uses the largest unit that fits, and prints minute
   equal(formatGoDurationNs(-9223372036854775808n), "-2562047h47m16.854775808s");
 });
 
-Deno.test("parseGoDurationNs() parses the output of formatGoDurationNs()", () => {
-  fc.assert(fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (ns) => {
+Deno.test("parseGoDurationNs() parses the output of formatGoDurationNs()", async () => {
+  await fc.assert(fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (ns) => {
     // Go computes fractions in floating point, which can be wrong by one nanosecond.
     const text = formatGoDurationNs(ns);
     const back = parseGoDurationNs(text);
@@ -95,8 +95,8 @@ Deno.test("parseGoDurationNs() parses the output of formatGoDurationNs()", () =>
   }));
 });
 
-Deno.test("parseGoDuration() returns a finite number or throws an OptionError, for any text", () => {
-  fc.assert(fc.property(
+Deno.test("parseGoDuration() returns a finite number or throws an OptionError, for any text", async () => {
+  await fc.assert(fc.property(
     fc.string({ unit: fc.constantFrom(..."0123456789.+-hmsun\u00b5 \u00e9"), maxLength: 20 }),
     (text) => {
       try {
@@ -108,9 +108,9 @@ Deno.test("parseGoDuration() returns a finite number or throws an OptionError, f
   ));
 });
 
-Deno.test("parseGoDurationNs() returns the same total regardless of the order of the units", () => {
+Deno.test("parseGoDurationNs() returns the same total regardless of the order of the units", async () => {
   const part = fc.record({ n: fc.nat(9999), unit: fc.constantFrom("ns", "us", "ms", "s", "m") });
-  fc.assert(fc.property(fc.array(part, { minLength: 1, maxLength: 6 }), (parts) => {
+  await fc.assert(fc.property(fc.array(part, { minLength: 1, maxLength: 6 }), (parts) => {
     const text = (list: typeof parts) => list.map(({ n, unit }) => `${n}${unit}`).join("");
     deepEqual(parseGoDurationNs(text(parts)), parseGoDurationNs(text(parts.toReversed())));
   }));

@@ -97,7 +97,7 @@ Deno.test("decodeFirstValue() limits the depth of nested values", () => {
   throws(() => decodeFirstValue("[".repeat(20_000)), tooDeep("["));
 });
 
-Deno.test("decodeWholeText() accepts the same texts as JSON.parse", () => {
+Deno.test("decodeWholeText() accepts the same texts as JSON.parse", async () => {
   const text = fc.oneof(
     fc.json(),
     fc.string(),
@@ -107,7 +107,7 @@ Deno.test("decodeWholeText() accepts the same texts as JSON.parse", () => {
       return json.slice(0, cut) + char + json.slice(cut + 1);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, (json) => {
       let expected: unknown;
       try {

@@ -43,8 +43,8 @@ Deno.test("parseGoInt() reads bases, signs and underscores as Go does", () => {
   for (const [text, expected] of cases) equal(parseGoInt(text), expected, text);
 });
 
-Deno.test("parseGoInt() reads every safe integer in every base", () => {
-  fc.assert(fc.property(fc.maxSafeInteger(), fc.constantFrom(2, 8, 10, 16), (value, base) => {
+Deno.test("parseGoInt() reads every safe integer in every base", async () => {
+  await fc.assert(fc.property(fc.maxSafeInteger(), fc.constantFrom(2, 8, 10, 16), (value, base) => {
     const prefix = { 2: "0b", 8: "0o", 10: "", 16: "0x" }[base];
     const text = (value < 0 ? "-" : "") + prefix + Math.abs(value).toString(base);
     return parseGoInt(text) === value;

@@ -24,7 +24,7 @@ Deno.test("goTrim() removes Unicode white space from both ends, including U+0085
   equal(goTrim("\u00e9 "), "\u00e9");
 });
 
-Deno.test("compareBytewise() orders like the UTF-8 bytes", () => {
+Deno.test("compareBytewise() orders like the UTF-8 bytes", async () => {
   const encoder = new TextEncoder();
   const byBytes = (a: string, b: string) => {
     const left = encoder.encode(a);
@@ -37,7 +37,9 @@ Deno.test("compareBytewise() orders like the UTF-8 bytes", () => {
   const text = fc.string({
     unit: fc.constantFrom("a", "b", "\u00e9", "\ue000", "\uffff", "\u{10000}", "\u{1f600}"),
   });
-  fc.assert(fc.property(text, text, (a, b) => Math.sign(compareBytewise(a, b)) === Math.sign(byBytes(a, b))));
+  await fc.assert(
+    fc.property(text, text, (a, b) => Math.sign(compareBytewise(a, b)) === Math.sign(byBytes(a, b))),
+  );
   deepEqual(["\u{10000}", "\uffff", "b", "a", ""].sort(compareBytewise), [
     "",
     "a",

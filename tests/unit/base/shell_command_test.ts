@@ -45,7 +45,7 @@ Deno.test({
   name: "shellCommand(): a shell passes exactly the name, and runs nothing else",
   ignore: Deno.build.os === "windows",
   async fn() {
-    const random = fc.sample(fc.string({ unit: fc.constantFrom(...CHARS) }), 200);
+    const random = await fc.sample(fc.string({ unit: fc.constantFrom(...CHARS) }), 200);
     const names = [...NAMES, ...random.filter((name) => !name.endsWith("\n"))];
     const commands = names.map((name) => shellCommand("show", { name }));
     for (const command of commands) {

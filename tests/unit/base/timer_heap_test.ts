@@ -48,9 +48,9 @@ Deno.test("TimerHeap.set() refuses NaN", () => {
   throws(() => new TimerHeap().set(new Timer(() => {}), NaN), AssertionError);
 });
 
-Deno.test("TimerHeap behaves like a sorted list under random sets and deletes", () => {
+Deno.test("TimerHeap behaves like a sorted list under random sets and deletes", async () => {
   const operation = fc.record({ timer: fc.nat(15), deadline: fc.nat(50), remove: fc.boolean() });
-  fc.assert(fc.property(fc.array(operation, { maxLength: 120 }), (operations) => {
+  await fc.assert(fc.property(fc.array(operation, { maxLength: 120 }), (operations) => {
     const heap = new TimerHeap();
     const timers = Array.from({ length: 16 }, () => new Timer(() => {}));
     const model = new Map<Timer, { deadline: number; order: number }>();

@@ -127,12 +127,12 @@ Deno.test("ParsedFlags rejects a getter of the wrong type", () => {
   throws(() => parsed.bool("name"), AssertionError);
 });
 
-Deno.test("parseFlags() returns all arguments after the flags, for any command line", () => {
+Deno.test("parseFlags() returns all arguments after the flags, for any command line", async () => {
   const argument = fc.oneof(
     fc.constantFrom("-name", "--name=v", "-on", "-on=0", "-max=3", "-tag", "-wait=1s", "--", "-", "x", ""),
     fc.string(),
   );
-  fc.assert(fc.property(fc.array(argument), (args) => {
+  await fc.assert(fc.property(fc.array(argument), (args) => {
     try {
       const { rest } = parseFlags(SPECS, args, Infinity);
       deepEqual(rest, args.slice(args.length - rest.length));
@@ -143,8 +143,8 @@ Deno.test("parseFlags() returns all arguments after the flags, for any command l
   }));
 });
 
-Deno.test("parseFlags() reads back any text written as -name=TEXT or -name TEXT", () => {
-  fc.assert(fc.property(fc.string(), fc.boolean(), (text, inline) => {
+Deno.test("parseFlags() reads back any text written as -name=TEXT or -name TEXT", async () => {
+  await fc.assert(fc.property(fc.string(), fc.boolean(), (text, inline) => {
     const args = inline ? [`-name=${text}`] : ["--name", text];
     return parseFlags(SPECS, args).text("name") === text;
   }));

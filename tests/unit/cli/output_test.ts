@@ -70,7 +70,7 @@ Deno.test("goJson() escapes what Go escapes, and bytes that were not UTF-8", () 
   );
 });
 
-Deno.test("goJson() writes JSON that JSON.parse() decodes to the same value", () => {
+Deno.test("goJson() writes JSON that JSON.parse() decodes to the same value", async () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
       { maxDepth: 3 },
@@ -82,7 +82,7 @@ Deno.test("goJson() writes JSON that JSON.parse() decodes to the same value", ()
       fc.dictionary(fc.string(), tie("value"), { noNullPrototype: true }),
     ),
   }));
-  fc.assert(fc.property(value, (any) => deepEqual(JSON.parse(goJson(any as JsonValue)), any)));
+  await fc.assert(fc.property(value, (any) => deepEqual(JSON.parse(goJson(any as JsonValue)), any)));
 });
 
 Deno.test("readFormat() accepts text and json, and reports other formats without escapes", () => {

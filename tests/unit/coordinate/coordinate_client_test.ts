@@ -192,7 +192,7 @@ Deno.test("CoordinateClient.update() resets a coordinate that is no longer finit
   ok(subject.coordinate.vec[0] !== 0);
 });
 
-Deno.test("CoordinateClient stays finite for any finite coordinates of peers", () => {
+Deno.test("CoordinateClient stays finite for any finite coordinates of peers", async () => {
   const double = fc.double({ noNaN: true, noDefaultInfinity: true });
   const sample = fc.record({
     rtt: fc.double({ min: 0, max: 10, noNaN: true }),
@@ -203,7 +203,7 @@ Deno.test("CoordinateClient stays finite for any finite coordinates of peers", (
       height: double,
     }),
   });
-  fc.assert(fc.property(fc.array(sample, { maxLength: 20 }), (samples) => {
+  await fc.assert(fc.property(fc.array(sample, { maxLength: 20 }), (samples) => {
     const subject = client();
     for (const { rtt, other } of samples) {
       equal(subject.update("x", rtt, other), undefined);

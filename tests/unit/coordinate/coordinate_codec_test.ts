@@ -35,12 +35,12 @@ Deno.test("encodeCoordinatePayloadInto() writes 130 bytes: a version, and a map 
   deepEqual(decodeCoordinatePayload(new MsgpackReader(), payload), SAMPLE);
 });
 
-Deno.test("decodeCoordinate() returns the encoded coordinate", () => {
+Deno.test("decodeCoordinate() returns the encoded coordinate", async () => {
   const double = fc.double();
   const any = fc.record({ vec: fc.array(double), error: double, adjustment: double, height: double }, {
     noNullPrototype: true,
   });
-  fc.assert(fc.property(any, (coordinate) => {
+  await fc.assert(fc.property(any, (coordinate) => {
     const writer = new MsgpackWriter();
     encodeCoordinateInto(writer, coordinate);
     deepEqual(decodeCoordinate(new MsgpackReader().reset(writer.view())), coordinate);
@@ -68,9 +68,9 @@ Deno.test("decodeCoordinatePayload() refuses an empty payload, other versions an
   throws(decode(1, 0x81, 0xa3, 0x56, 0x65, 0x63, 0xdd, 0xff, 0xff, 0xff, 0xff), { name: "WireError" });
 });
 
-Deno.test("decodeCoordinatePayload() throws only WireError, for any bytes", () => {
+Deno.test("decodeCoordinatePayload() throws only WireError, for any bytes", async () => {
   const reader = new MsgpackReader();
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
     try {
       decodeCoordinatePayload(reader, bytes);
     } catch (error) {

@@ -285,7 +285,7 @@ Deno.test("dns: a full zone leaves out new members, and takes them in when there
   equal(zone.leftOut, 0);
 });
 
-Deno.test("dns: after any sequence of member changes, the answers match those of a newly started server", () => {
+Deno.test("dns: after any sequence of member changes, the answers match those of a newly started server", async () => {
   const word = fc.constantFrom("a", "A", "b", "a.b", "80", "");
   const tags = fc.dictionary(fc.constantFrom("a", "b", "a.b", "role"), word);
   const change = fc.tuple(
@@ -298,7 +298,7 @@ Deno.test("dns: after any sequence of member changes, the answers match those of
     .flatMap((name) =>
       ["node", "tag", "role", "service", "_tcp", "addr"].map((branch) => `${name}.${branch}.serf`)
     );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), (changes) => {
       const members = new FakeMembers();
       const old = serve(members);

@@ -82,7 +82,7 @@ Deno.test("diagnose() finds a member that has missed any step of a key rotation"
   deepEqual(withKeys("123", "132"), []);
 });
 
-Deno.test("no finding contradicts its evidence, whatever the links of two hosts do", () => {
+Deno.test("no finding contradicts its evidence, whatever the links of two hosts do", async () => {
   const error = fc.constantFrom(
     "",
     TIMEOUT,
@@ -92,7 +92,7 @@ Deno.test("no finding contradicts its evidence, whatever the links of two hosts 
     ...ANSWERS,
   );
   const host = fc.record({ into: error, outOf: error, hears: fc.boolean(), sends: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(host, host, fc.constantFrom("a", "c"), (c, d, self) => {
       const hosts = new Map([["c", c], ["d", d]]);
       const facts = factsOf("abcde", self, {

@@ -48,9 +48,9 @@ const anyValue = fc.letrec((tie) => ({
   ),
 })).value;
 
-Deno.test("FrameDecoder finds the same values for any split into chunks", () => {
+Deno.test("FrameDecoder finds the same values for any split into chunks", async () => {
   const encoder = new Encoder();
-  fc.assert(fc.property(
+  await fc.assert(fc.property(
     fc.array(anyValue, { minLength: 1, maxLength: 8 }),
     fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1, maxLength: 5 }),
     (values, sizes) => {
@@ -127,9 +127,9 @@ Deno.test("FrameDecoder takes linear time for a sender of single bytes", () => {
   ok(moved < 4 * value.length, `${moved} bytes copied`);
 });
 
-Deno.test("FrameDecoder: random bytes are decoded or cause a WireError, and use little memory", () => {
+Deno.test("FrameDecoder: random bytes are decoded or cause a WireError, and use little memory", async () => {
   const limit = 1000;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ minLength: 1, maxLength: 200 }), { maxLength: 30 }), (chunks) => {
       const decoder = new FrameDecoder();
       try {

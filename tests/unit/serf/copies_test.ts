@@ -12,8 +12,8 @@ const COPY = fc.record({
   weight: fc.constantFrom(1, 100, 255),
 }, { noNullPrototype: true });
 
-Deno.test("service copies are encoded in the metadata completely or not at all, and never change the tags", () => {
-  fc.assert(
+Deno.test("service copies are encoded in the metadata completely or not at all, and never change the tags", async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(COPY, {
         maxLength: 6,
@@ -36,9 +36,9 @@ Deno.test("a passing service copy takes three bytes of metadata", () => {
   equal(encodeMeta(tagsOf(copies), 5, copies).length - encodeMeta(tagsOf(copies), 5).length, 3);
 });
 
-Deno.test("random bytes after the extension level never decode to an invalid service copy", () => {
+Deno.test("random bytes after the extension level never decode to an invalid service copy", async () => {
   const start = encodeMeta(new Map([["web", "80"]]), 5).subarray(0, -1);
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 12 }), (rest) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 12 }), (rest) => {
     const copies = readCopies(Uint8Array.of(...start, 0x93, ...rest)) ?? [];
     ok(copies.every(({ state, weight }) => COPY_STATES.includes(state) && weight >= 1 && weight <= 255));
   }));
@@ -58,9 +58,9 @@ Deno.test("as the metadata fills up, the names of failed runs are dropped first,
   ]);
 });
 
-Deno.test("service copies are still decoded if random bytes follow them", () => {
+Deno.test("service copies are still decoded if random bytes follow them", async () => {
   const copies = [{ service: "web", value: "80", state: "failing", weight: 100 }] as const;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), fc.constantFrom(0x92, 0xdc, 0xdd), (rest, header) => {
       const news = readNews(Uint8Array.of(...encodeMeta(new Map(), 5, copies), header, ...rest))!;
       deepEqual(news.copies.map(({ state }) => state), ["failing"]);

@@ -8,13 +8,13 @@ interface Row {
   readonly value: number;
 }
 
-Deno.test("SharedRecordMap behaves like a Map, for any sequence of calls in several tables", () => {
+Deno.test("SharedRecordMap behaves like a Map, for any sequence of calls in several tables", async () => {
   const step = fc.record({
     table: fc.nat(2),
     name: fc.constantFrom(...Array.from({ length: 90 }, (_, i) => `n${i}`)),
     value: fc.option(fc.nat(40), { nil: undefined }),
   });
-  fc.assert(fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
     const shared = new SharedRecords<Row>();
     const tables = [0, 1, 2].map((i) => ({
       map: new SharedRecordMap(shared, `n${i}`),

@@ -6,8 +6,8 @@ Deno.test("OutputTail.bytes() is empty before the first write", () => {
   deepEqual(new OutputTail(4).bytes(), new Uint8Array(0));
 });
 
-Deno.test("OutputTail.bytes() is the end of all chunks together, whatever their sizes", () => {
-  fc.assert(fc.property(fc.array(fc.uint8Array({ maxLength: 20 }), { maxLength: 10 }), (chunks) => {
+Deno.test("OutputTail.bytes() is the end of all chunks together, whatever their sizes", async () => {
+  await fc.assert(fc.property(fc.array(fc.uint8Array({ maxLength: 20 }), { maxLength: 10 }), (chunks) => {
     const tail = new OutputTail(7);
     for (const chunk of chunks) tail.write(chunk);
     const all = chunks.flatMap((chunk) => [...chunk]);

@@ -36,9 +36,9 @@ Deno.test("toggleTag() adds a tag to the search, and removes it", () => {
   equal(toggleTag(added, "site=New York"), "web");
 });
 
-Deno.test("a search for any tag finds exactly the members that have it", () => {
+Deno.test("a search for any tag finds exactly the members that have it", async () => {
   const text = fc.string({ unit: fc.constantFrom(...'a "\\=\n'), maxLength: 5 });
-  fc.assert(fc.property(text, text, (key, value) => {
+  await fc.assert(fc.property(text, text, (key, value) => {
     const [one, other] = [value, `${value}x`].map((each) => ({ ...members[0]!, tags: { [key]: each } }));
     const search = toggleTag("web", `${key}=${value}`);
     deepEqual(filterMembers([one, other], search, ""), [one]);

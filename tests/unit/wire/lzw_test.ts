@@ -37,13 +37,13 @@ Deno.test("lzwCompressInto() writes the same bytes as the reference implementati
   }
 });
 
-Deno.test("lzwDecompress() returns the input of lzwCompressInto()", () => {
+Deno.test("lzwDecompress() returns the input of lzwCompressInto()", async () => {
   const random = new SeededRandom(2, "lzw");
   for (let i = 0; i < 40; i++) {
     const bytes = input(random);
     equal(toHex(decompress(compress(bytes), bytes.length)), toHex(bytes));
   }
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 50 }), (bytes) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 50 }), (bytes) => {
     equal(toHex(decompress(compress(bytes))), toHex(bytes));
   }));
 });

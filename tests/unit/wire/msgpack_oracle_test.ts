@@ -63,17 +63,17 @@ function read(reader: MsgpackReader, like: Value): Value {
   return Object.fromEntries(keys.map((key) => [reader.string(), read(reader, like[key]!)]));
 }
 
-Deno.test("MsgpackWriter (new dialect) writes the same bytes as @msgpack/msgpack", () => {
-  fc.assert(fc.property(value, (item) => {
+Deno.test("MsgpackWriter (new dialect) writes the same bytes as @msgpack/msgpack", async () => {
+  await fc.assert(fc.property(value, (item) => {
     const writer = new MsgpackWriter(1, "new");
     write(writer, item);
     equal(toHex(writer.view()), toHex(encode(item)));
   }));
 });
 
-Deno.test("MsgpackReader reads and skips what @msgpack/msgpack writes", () => {
+Deno.test("MsgpackReader reads and skips what @msgpack/msgpack writes", async () => {
   const reader = new MsgpackReader();
-  fc.assert(fc.property(value, (item) => {
+  await fc.assert(fc.property(value, (item) => {
     const encoded = encode(item);
     deepEqual(read(reader.reset(encoded), item), item);
     equal(reader.position, encoded.length);
@@ -82,8 +82,8 @@ Deno.test("MsgpackReader reads and skips what @msgpack/msgpack writes", () => {
   }));
 });
 
-Deno.test("MsgpackWriter (old dialect) writes what @msgpack/msgpack reads", () => {
-  fc.assert(fc.property(value, (item) => {
+Deno.test("MsgpackWriter (old dialect) writes what @msgpack/msgpack reads", async () => {
+  await fc.assert(fc.property(value, (item) => {
     const writer = new MsgpackWriter(1);
     write(writer, item);
     const raw = decode(writer.view(), { rawStrings: true });

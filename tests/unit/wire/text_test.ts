@@ -6,16 +6,16 @@ import { unicodeText } from "../../support/unicode_text.ts";
 
 const decode = (bytes: Uint8Array) => decodeText(bytes, 0, bytes.length);
 
-Deno.test("decodeText() equals TextDecoder for valid UTF-8, and keeps a byte order mark", () => {
-  fc.assert(fc.property(unicodeText(100), (text) => {
+Deno.test("decodeText() equals TextDecoder for valid UTF-8, and keeps a byte order mark", async () => {
+  await fc.assert(fc.property(unicodeText(100), (text) => {
     equal(decode(new TextEncoder().encode(text)), text);
     equal(toHex(encodeText(text)), toHex(new TextEncoder().encode(text)));
   }));
   equal(decode(fromHex("efbbbf61")), "\ufeffa");
 });
 
-Deno.test("decodeText() returns a string for any bytes, and encodeText() returns the same bytes", () => {
-  fc.assert(
+Deno.test("decodeText() returns a string for any bytes, and encodeText() returns the same bytes", async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 80 }),
       (bytes) => equal(toHex(encodeText(decode(bytes))), toHex(bytes)),

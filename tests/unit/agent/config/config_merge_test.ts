@@ -34,7 +34,7 @@ Deno.test("mergeLayers() merges each option by the rule for its type", () => {
   for (const [what, earlier, later, merged] of CASES) deepEqual(mergeLayers(earlier, later), merged, what);
 });
 
-Deno.test("mergeLayers() is associative", () => {
+Deno.test("mergeLayers() is associative", async () => {
   const layer: fc.Arbitrary<ConfigLayer> = fc.record({
     bind: fc.constantFrom("", "a", "b"),
     replayOnJoin: fc.boolean(),
@@ -51,7 +51,7 @@ Deno.test("mergeLayers() is associative", () => {
     if (!(fields["protocol"] as number > 0)) delete fields["protocol"];
     return fields;
   };
-  fc.assert(fc.property(layer, layer, layer, (a, b, c) => {
+  await fc.assert(fc.property(layer, layer, layer, (a, b, c) => {
     deepEqual(bare(mergeLayers(mergeLayers(a, b), c)), bare(mergeLayers(a, mergeLayers(b, c))));
   }));
 });

@@ -110,10 +110,10 @@ Deno.test("endpointsIn() finds the IPv4 and IPv6 endpoints in answers for the sa
   deepEqual(endpointsIn(encodeQuestion(SERVICE), SERVICE), []);
 });
 
-Deno.test("mDNS: the names of nodes and hosts are shortened to fit into DNS; a cluster's name that does not fit is rejected", () => {
+Deno.test("mDNS: the names of nodes and hosts are shortened to fit into DNS; a cluster's name that does not fit is rejected", async () => {
   throws(() => serviceName("x".repeat(60)), /does not fit in a DNS name/);
   throws(() => serviceName("a..b"), /does not fit in a DNS name/);
-  fc.assert(fc.property(fc.string({ unit: "grapheme", minLength: 1, maxLength: 512 }), (name) => {
+  await fc.assert(fc.property(fc.string({ unit: "grapheme", minLength: 1, maxLength: 512 }), (name) => {
     const packet = answersTo(encodeQuestion(SERVICE), { ...OWN, nodeName: name, hostName: `${name}.` })[0]!;
     deepEqual(endpointsIn(packet, SERVICE), ["10.0.0.1:7946"]);
   }));
@@ -126,7 +126,7 @@ Deno.test("mDNS: a node is discovered even if its name ends with a newline", () 
   }
 });
 
-Deno.test("mDNS: any received bytes are decoded without an error", () => {
+Deno.test("mDNS: any received bytes are decoded without an error", async () => {
   const real = [...answersTo(encodeQuestion(SERVICE), OWN), encodeQuestion(SERVICE)];
   const edited = fc.tuple(
     fc.constantFrom(...real),
@@ -138,7 +138,7 @@ Deno.test("mDNS: any received bytes are decoded without an error", () => {
     return bytes;
   });
   const checked = { endpoints: 0, answers: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(edited, fc.uint8Array({ maxLength: 300 })), (bytes) => {
       const endpoints = endpointsIn(bytes, SERVICE);
       const answers = answersTo(bytes, OWN);

@@ -30,8 +30,8 @@ function signedHashes(lines) {
   return parseManifest(splitSignatureFile(encode(text.sort().join("") + SIGNATURE)).manifest);
 }
 
-Deno.test("serf.sig: a manifest in any notation matches its files, but not if one is changed, added, removed or renamed", () => {
-  fc.assert(fc.property(LINES, fc.nat(), NAME, HASH, (lines, index, otherName, otherHash) => {
+Deno.test("serf.sig: a manifest in any notation matches its files, but not if one is changed, added, removed or renamed", async () => {
+  await fc.assert(fc.property(LINES, fc.nat(), NAME, HASH, (lines, index, otherName, otherHash) => {
     const signed = signedHashes(lines);
     const original = () => new Map(lines.map(({ name, hash }) => [name, hash]));
     const { name, hash } = lines[index % lines.length];
@@ -51,8 +51,8 @@ Deno.test("serf.sig: a manifest in any notation matches its files, but not if on
   }));
 });
 
-Deno.test("serf.sig: the manifest is exactly the bytes before the signature", () => {
-  fc.assert(fc.property(fc.uint8Array(), (bytes) => {
+Deno.test("serf.sig: the manifest is exactly the bytes before the signature", async () => {
+  await fc.assert(fc.property(fc.uint8Array(), (bytes) => {
     const manifest = Uint8Array.of(...bytes, 10);
     deepEqual(splitSignatureFile(Uint8Array.of(...manifest, ...encode(SIGNATURE))), {
       manifest,

@@ -259,7 +259,7 @@ Deno.test("an internal error is not reported as a malformed message", () => {
   equal(world.memberlist.counters.malformed, 1);
 });
 
-Deno.test("random packets cause no crash and no invalid node", () => {
+Deno.test("random packets cause no crash and no invalid node", async () => {
   const seeds = [
     alive(),
     suspect("me", 1, "x"),
@@ -283,7 +283,7 @@ Deno.test("random packets cause no crash and no invalid node", () => {
     return packet;
   });
   let nodesAdded = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(mutated, fc.uint8Array({ maxLength: 300 })), { maxLength: 5 }),
       (packets) => {

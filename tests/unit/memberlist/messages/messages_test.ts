@@ -24,10 +24,10 @@ function plain(message: object): Record<string, unknown> {
   );
 }
 
-Deno.test("pings, indirect pings and alive messages are unchanged after encoding and decoding", () => {
+Deno.test("pings, indirect pings and alive messages are unchanged after encoding and decoding", async () => {
   const source = { sourceAddr: bytes, sourcePort: u16, sourceNode: name };
   const ping = messages.createPing();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.record({ seqNo: u32, node: name, hold: fc.boolean(), ask: bytes, at: name, ...source }),
       (message) => {
@@ -38,23 +38,23 @@ Deno.test("pings, indirect pings and alive messages are unchanged after encoding
     ),
   );
   const indirectFields = { seqNo: u32, target: bytes, port: u16, node: name, nack: fc.boolean(), ...source };
-  fc.assert(fc.property(fc.record(indirectFields), (message) => {
+  await fc.assert(fc.property(fc.record(indirectFields), (message) => {
     const encoded = written((writer) => messages.encodeIndirectPing(writer, message));
     deepEqual(plain(messages.decodeIndirectPing(encoded, 1, encoded.length)), plain(message));
   }));
   const alive = messages.createAlive();
   const vsn = fc.oneof(fc.constant(new Uint8Array(0)), fc.uint8Array({ minLength: 6, maxLength: 8 }));
   const aliveFields = { incarnation: u32, node: name, addr: bytes, port: u16, meta: bytes, vsn };
-  fc.assert(fc.property(fc.record(aliveFields), (message) => {
+  await fc.assert(fc.property(fc.record(aliveFields), (message) => {
     const encoded = written((writer) => messages.encodeAlive(writer, message));
     messages.decodeAlive(encoded, 1, encoded.length, alive);
     deepEqual(plain(alive), plain(message));
   }));
 });
 
-Deno.test("ack, nack, suspect, dead and err messages are unchanged after encoding and decoding", () => {
+Deno.test("ack, nack, suspect, dead and err messages are unchanged after encoding and decoding", async () => {
   const ack = messages.createAck();
-  fc.assert(
+  await fc.assert(
     fc.property(u32, fc.option(bytes), fc.boolean(), fc.option(bytes), (seqNo, payload, hold, answer) => {
       const encoded = written((writer) => messages.encodeAck(writer, seqNo, payload, hold, answer));
       messages.decodeAck(encoded, 1, encoded.length, ack);
@@ -63,7 +63,7 @@ Deno.test("ack, nack, suspect, dead and err messages are unchanged after encodin
       equal(messages.decodeNack(nack, 1, nack.length), seqNo);
     }),
   );
-  fc.assert(fc.property(u32, name, name, fc.boolean(), (incarnation, node, from, refused) => {
+  await fc.assert(fc.property(u32, name, name, fc.boolean(), (incarnation, node, from, refused) => {
     for (const type of [3, 5] as const) {
       const encoded = written((writer) =>
         messages.encodeAccusation(writer, type, { incarnation, node, from, refused })

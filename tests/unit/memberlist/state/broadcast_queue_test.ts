@@ -197,7 +197,7 @@ class Model {
   }
 }
 
-Deno.test("BroadcastQueue agrees with a simple model for random operations", () => {
+Deno.test("BroadcastQueue agrees with a simple model for random operations", async () => {
   const step = fc.oneof(
     fc.record({
       kind: fc.constant("queue" as const),
@@ -207,7 +207,7 @@ Deno.test("BroadcastQueue agrees with a simple model for random operations", () 
     fc.record({ kind: fc.constant("fill" as const), room: fc.integer({ min: 0, max: 60 }) }),
   );
   const first = fc.constantFrom("oldest" as const, "newest" as const);
-  fc.assert(fc.property(first, fc.array(step, { maxLength: 60 }), (first, steps) => {
+  await fc.assert(fc.property(first, fc.array(step, { maxLength: 60 }), (first, steps) => {
     const { queue } = queueOf(4, 3, first);
     const model = new Model(first);
     for (const step of steps) {

@@ -2,9 +2,9 @@ import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { fc } from "../../../support/property.ts";
 import { BlockPool, SendQueue } from "../../../../lib/platform/net/send_queue.ts";
 
-Deno.test("SendQueue returns the added bytes in order, for any sizes of reads and writes", () => {
+Deno.test("SendQueue returns the added bytes in order, for any sizes of reads and writes", async () => {
   const pool = new BlockPool();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.integer({ min: 0, max: 150_000 }), fc.integer({ min: 1, max: 100_000 })), {
         maxLength: 12,

@@ -23,8 +23,8 @@ function takeAll(log: SenderLog): number[] {
 
 const arrivals = fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 80 });
 
-Deno.test("a log delivers each event once and in order, whatever the order of arrival", () => {
-  fc.assert(fc.property(arrivals, (numbers) => {
+Deno.test("a log delivers each event once and in order, whatever the order of arrival", async () => {
+  await fc.assert(fc.property(arrivals, (numbers) => {
     const log = createLog();
     const all = Array.from({ length: 40 }, (_, i) => i + 1);
     deepEqual([...numbers, ...all].flatMap((number) => add(log, number) ? takeAll(log) : []), all);
@@ -32,12 +32,12 @@ Deno.test("a log delivers each event once and in order, whatever the order of ar
   }));
 });
 
-Deno.test("a log always delivers the lowest-numbered waiting event next, even after late arrivals and drops", () => {
+Deno.test("a log always delivers the lowest-numbered waiting event next, even after late arrivals and drops", async () => {
   const steps = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.constantFrom("take", "drop")), {
     maxLength: 120,
     size: "max",
   });
-  fc.assert(fc.property(steps, (steps) => {
+  await fc.assert(fc.property(steps, (steps) => {
     const log = createLog();
     const waiting = new Set<number>();
     for (const step of steps) {
@@ -50,8 +50,8 @@ Deno.test("a log always delivers the lowest-numbered waiting event next, even af
   }));
 });
 
-Deno.test("a restored log lacks exactly the events that were not delivered", () => {
-  fc.assert(fc.property(arrivals, arrivals, (early, late) => {
+Deno.test("a restored log lacks exactly the events that were not delivered", async () => {
+  await fc.assert(fc.property(arrivals, arrivals, (early, late) => {
     const log = createLog();
     const restored = createLog();
     for (const number of early) add(log, number);

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 import { EventBuffer } from "../../../../lib/serf/events/event_buffer.ts";
 import { ascii } from "../../../support/fakes/serf.ts";
@@ -128,13 +128,13 @@ Deno.test("EventBuffer: a flood at one Lamport time does not affect other times,
   equal(events.record(612n, "in the same slot", null), "new");
 });
 
-Deno.test("D.4: in any sequence of events, each distinct one is new exactly once", () => {
+Deno.test("D.4: in any sequence of events, each distinct one is new exactly once", async () => {
   const event = fc.record({
     lTime: fc.bigInt({ min: 0n, max: 40n }),
     name: fc.constantFrom("a", "b"),
     payload: fc.constantFrom("", "p"),
   });
-  fc.assert(fc.property(fc.array(event, { maxLength: 80 }), (stream) => {
+  await fc.assert(fc.property(fc.array(event, { maxLength: 80 }), (stream) => {
     const { clock, events } = fixture(8);
     const seen = new Set<string>();
     for (const { lTime, name, payload } of stream) {

@@ -235,15 +235,15 @@ Deno.test("interfaces 7: every message is logged at debug level, with its node o
   ]);
 });
 
-Deno.test("MessageRouter accepts any bytes without an exception, and no member is lost", () => {
+Deno.test("MessageRouter accepts any bytes without an exception, and no member is lost", async () => {
   const f = partsFixture(["a"]);
-  fc.assert(fc.property(fc.nat(11), fc.uint8Array({ maxLength: 60 }), (type, body) => {
+  await fc.assert(fc.property(fc.nat(11), fc.uint8Array({ maxLength: 60 }), (type, body) => {
     f.router.onMessage(Uint8Array.of(type, ...body));
     equal(f.table.size <= 2, true);
   }));
   const whole = [join(1, "a"), leave(2, "b"), userEvent(3, "x"), queryMessage({ flags: 1 })];
   const mutation = fc.record({ which: fc.nat(3), at: fc.nat(200), value: fc.nat(255) });
-  fc.assert(fc.property(mutation, ({ which, at, value }) => {
+  await fc.assert(fc.property(mutation, ({ which, at, value }) => {
     const message = whole[which]!.slice();
     message[1 + at % (message.length - 1)] = value;
     f.router.onMessage(message);

@@ -39,8 +39,8 @@ const name = unicodeText(40);
 const bytes = fc.uint8Array({ maxLength: 40 });
 const payload = fc.option(bytes);
 
-Deno.test("intents and events are unchanged after encoding and decoding", () => {
-  fc.assert(fc.property(lTime, name, fc.boolean(), payload, (time, node, flag, content) => {
+Deno.test("intents and events are unchanged after encoding and decoding", async () => {
+  await fc.assert(fc.property(lTime, name, fc.boolean(), payload, (time, node, flag, content) => {
     const join = written((writer) => messages.encodeJoin(writer, { lTime: time, node }));
     deepEqual(reread(messages.decodeJoin, join), { lTime: time, node });
     const leave = written((writer) => messages.encodeLeave(writer, { lTime: time, node, prune: flag }));
@@ -51,7 +51,7 @@ Deno.test("intents and events are unchanged after encoding and decoding", () => 
   }));
 });
 
-Deno.test("queries and responses are unchanged after encoding and decoding", () => {
+Deno.test("queries and responses are unchanged after encoding and decoding", async () => {
   const query = fc.record({
     lTime,
     id: u32,
@@ -65,19 +65,19 @@ Deno.test("queries and responses are unchanged after encoding and decoding", () 
     name,
     payload,
   });
-  fc.assert(fc.property(query, (message) => {
+  await fc.assert(fc.property(query, (message) => {
     const encoded = written((writer) => messages.encodeQuery(writer, message));
     deepEqual(plain(reread(messages.decodeQuery, encoded)), plain(message));
   }));
   const response = fc.record({ lTime, id: u32, from: name, flags: u32, payload });
-  fc.assert(fc.property(response, (message) => {
+  await fc.assert(fc.property(response, (message) => {
     const encoded = written((writer) => messages.encodeQueryResponse(writer, message));
     deepEqual(plain(reread(messages.decodeQueryResponse, encoded)), plain(message));
   }));
 });
 
-Deno.test("relays, key messages and conflict responses are unchanged after encoding and decoding", () => {
-  fc.assert(fc.property(bytes, u16, name, bytes, (ip, port, destName, inner) => {
+Deno.test("relays, key messages and conflict responses are unchanged after encoding and decoding", async () => {
+  await fc.assert(fc.property(bytes, u16, name, bytes, (ip, port, destName, inner) => {
     const relay = { ip, port, destName, inner };
     const encoded = written((writer) => messages.encodeRelay(writer, relay)).subarray(1);
     deepEqual(plain(messages.decodeRelay(encoded, 0, encoded.length)), plain(relay));
@@ -85,7 +85,7 @@ Deno.test("relays, key messages and conflict responses are unchanged after encod
     equal(toHex(reread(messages.decodeKeyRequest, request)), toHex(ip));
   }));
   const keys = fc.option(fc.array(name, { maxLength: 4 }));
-  fc.assert(fc.property(fc.boolean(), name, keys, name, (result, message, list, primaryKey) => {
+  await fc.assert(fc.property(fc.boolean(), name, keys, name, (result, message, list, primaryKey) => {
     const response = { result, message, keys: list, primaryKey };
     const encoded = written((writer) => messages.encodeKeyResponse(writer, response));
     deepEqual(reread(messages.decodeKeyResponse, encoded), response);
@@ -100,14 +100,14 @@ Deno.test("relays, key messages and conflict responses are unchanged after encod
     status: fc.constantFrom(0, 1, 2, 3, 4),
     versions,
   });
-  fc.assert(fc.property(fc.option(member), (message) => {
+  await fc.assert(fc.property(fc.option(member), (message) => {
     const encoded = written((writer) => messages.encodeConflictResponse(writer, message));
     deepEqual(plain(reread(messages.decodeConflictResponse, encoded)), plain(message));
   }));
 });
 
-Deno.test("filters are unchanged after encoding and decoding; empty, unknown and malformed ones are refused", () => {
-  fc.assert(fc.property(fc.array(name, { maxLength: 4 }), name, name, (names, tag, expr) => {
+Deno.test("filters are unchanged after encoding and decoding; empty, unknown and malformed ones are refused", async () => {
+  await fc.assert(fc.property(fc.array(name, { maxLength: 4 }), name, name, (names, tag, expr) => {
     const nodes = { kind: "nodes" as const, names };
     deepEqual(messages.decodeFilter(messages.encodeFilter(nodes)), nodes);
     const filter = { kind: "tag" as const, tag, expr };

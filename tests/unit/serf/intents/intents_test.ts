@@ -225,9 +225,9 @@ Deno.test("a force-leave still works after intents have pushed the member's Lamp
   equal(member.status, leaving);
 });
 
-Deno.test("D.3: the newest intent decides the status, in any order of arrival and with duplicates", () => {
+Deno.test("D.3: the newest intent decides the status, in any order of arrival and with duplicates", async () => {
   const intent = fc.record({ lTime: fc.bigInt({ min: 1n, max: 30n }), isLeave: fc.boolean() });
-  fc.assert(fc.property(fc.uniqueArray(intent, { selector: (i) => i.lTime, minLength: 1 }), (all) => {
+  await fc.assert(fc.property(fc.uniqueArray(intent, { selector: (i) => i.lTime, minLength: 1 }), (all) => {
     const newest = all.reduce((a, b) => a.lTime > b.lTime ? a : b);
     for (const order of [all, [...all].reverse(), [...all, ...all]]) {
       const f = fixture();

@@ -23,9 +23,9 @@ Deno.test("LamportClock.witness() advances past the given time, and never goes b
   equal(clock.time, 52n);
 });
 
-Deno.test("LamportClock is monotonic and exact for all times that are not close to the wrap", () => {
+Deno.test("LamportClock is monotonic and exact for all times that are not close to the wrap", async () => {
   const step = fc.oneof(fc.constant(undefined), fc.bigInt({ min: 0n, max: LAST - 2n ** 32n - 200n }));
-  fc.assert(fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
     const clock = new LamportClock();
     for (const time of steps) {
       const before = clock.time;

@@ -133,10 +133,10 @@ Deno.test("MemberTable erases a failed member whose record was replaced by an eq
   deepEqual(names(table.failed), []);
 });
 
-Deno.test("MemberTable keeps lists and counts consistent with the members, for any sequence of calls", () => {
+Deno.test("MemberTable keeps lists and counts consistent with the members, for any sequence of calls", async () => {
   const statuses = [alive, leaving, left, failed];
   const step = fc.record({ name: fc.constantFrom("a", "b", "c", "d", "e"), to: fc.nat(4) });
-  fc.assert(fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
     const table = new MemberTable(new SimClock(), () => {});
     for (const { name, to } of steps) {
       const member = table.get(name);

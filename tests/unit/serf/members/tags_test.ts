@@ -51,9 +51,9 @@ Deno.test("decodeTags() returns the tags before an error", () => {
   deepEqual(decode("ff81a161a162a163a164"), { a: "b" });
 });
 
-Deno.test("tags are unchanged after encoding and decoding", () => {
+Deno.test("tags are unchanged after encoding and decoding", async () => {
   const text = unicodeText(40);
-  fc.assert(fc.property(fc.array(fc.tuple(text, text), { maxLength: 30 }), (pairs) => {
+  await fc.assert(fc.property(fc.array(fc.tuple(text, text), { maxLength: 30 }), (pairs) => {
     const tags = new Map(pairs);
     const again = decodeTags(encodeTags(tags, 5));
     equal(again.size, tags.size);

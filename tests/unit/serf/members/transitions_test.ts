@@ -10,10 +10,10 @@ import { RecordingMetrics } from "../../../support/recording_metrics.ts";
 
 const HELD_MS = 3_000;
 
-Deno.test("a member's status depends on whether it is alive and on its newest intent, in whatever order the messages arrive", () => {
+Deno.test("a member's status depends on whether it is alive and on its newest intent, in whatever order the messages arrive", async () => {
   const intent = fc.record({ lTime: fc.bigInt({ min: 1n, max: 30n }), isLeave: fc.boolean() });
   const intents = fc.uniqueArray(intent, { selector: ({ lTime }) => lTime, minLength: 1, maxLength: 6 });
-  fc.assert(fc.property(intents, fc.nat(7), (all, deathAt) => {
+  await fc.assert(fc.property(intents, fc.nat(7), (all, deathAt) => {
     const f = partsFixture(["a"]);
     let hasLeft = false;
     for (const [i, { lTime, isLeave }] of all.entries()) {

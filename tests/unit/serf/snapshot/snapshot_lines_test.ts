@@ -144,13 +144,13 @@ Deno.test("replaySnapshot() ignores an incomplete last line and NULs, and report
   equal(replay("").isClean, true);
 });
 
-Deno.test("replaying a compacted snapshot restores the same state, for arbitrary member names", () => {
+Deno.test("replaying a compacted snapshot restores the same state, for arbitrary member names", async () => {
   const name = fc.uint8Array({ maxLength: 12 }).map((bytes) => String.fromCharCode(...bytes))
     .filter(isRecordable);
   const ip = fc.constantFrom("10.0.0.1", "fd00::7", "::", "255.255.255.255");
   const node = fc.tuple(name, ip, fc.nat(65_535));
   const time = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
-  fc.assert(fc.property(fc.array(node), time, time, time, (nodes, clock, eventClock, queryClock) => {
+  await fc.assert(fc.property(fc.array(node), time, time, time, (nodes, clock, eventClock, queryClock) => {
     const alive = new Map(nodes.map(([key, host, port]) => [key, Address.fromHost(host, port)]));
     const failed = new Map([...alive].map(([key, address]) => [`a failed member ${key}`, address]));
     const abandoned = new Set([...alive.keys()].slice(1));
@@ -188,8 +188,8 @@ Deno.test("names with invalid UTF-8 are unchanged after reading; names with newl
   ok(isRecordable(" tab\t and space "));
 });
 
-Deno.test("replaySnapshot() accepts any bytes", () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
+Deno.test("replaySnapshot() accepts any bytes", async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
     replay(bytes);
   }));
 });
