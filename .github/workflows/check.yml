@@ -14,6 +14,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # The released versions are built from the history.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       # Network namespaces and packages need root.
       - run: sudo env "PATH=$PATH" .ci/run
@@ -23,6 +26,9 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - name: Start and stop the agent
         run: |
           npx -y deno@2.9.6 task start &

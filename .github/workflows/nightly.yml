@@ -20,6 +20,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # The released versions are built from the history.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       # Network namespaces and packages need root. sudo drops the environment.
       - run: sudo env "PATH=$PATH" "TEST_SEED=$TEST_SEED" .ci/run --full

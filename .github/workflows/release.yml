@@ -110,6 +110,9 @@ jobs:
           time for _ in {1..100}; do "$serf" members >/dev/null; done
           "$serf" leave
           wait $!
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - name: The npm package runs
         run: |
           npm pack --pack-destination="$RUNNER_TEMP"

@@ -15,6 +15,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # The released versions are built from the history.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       # Network namespaces and packages need root.
       - run: sudo env "PATH=$PATH" HASHICORP_VERSION=latest .ci/run --full published

@@ -3,7 +3,6 @@
  * the agent advertises it in a tag. For example, the tag `web=5001` means that a copy of the `web` service is available
  * on port 5001. See checks.md.
  */
-import { groupBy } from "./group_by.ts";
 
 /** The states of a copy, indexed by their wire value. A `standby` copy is failing, but its check allows that. */
 export const COPY_STATES = ["passing", "failing", "drained", "unknown", "standby"] as const;
@@ -44,7 +43,7 @@ export function portsOf(value: string): number[] {
 
 /** The member tags that the passing copies publish. */
 export function tagsOf(copies: readonly ServiceCopy[]): Map<string, string> {
-  const passing = groupBy(copies.filter(({ state }) => state === "passing"), ({ service }) => service);
+  const passing = Map.groupBy(copies.filter(({ state }) => state === "passing"), ({ service }) => service);
   return new Map(Array.from(passing, ([service, same]) => {
     return [service, same.map(({ value }) => value).sort((a, b) => +a - +b).join(PORT_SEPARATOR)];
   }));

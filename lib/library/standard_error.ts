@@ -26,7 +26,6 @@ export function ignoringWriteErrors(print: () => void): void {
 function startIgnoring(stream: typeof process.stderr): void {
   if (stream.listeners("error").includes(ignore)) return;
   stream.on("error", ignore);
-  // Not `setImmediate`: once a fake immediate was passed to the real `clearImmediate`, a new one hangs Node.js 20 and 22.
   setTimeout(() => stopIgnoring(stream), 0).unref();
 }
 

@@ -22,8 +22,8 @@ export const timeoutAlarm: Alarm = (callback, delayMs) => {
 
 /**
  * An application's tests may install or remove fake timers before the alarm is canceled, and then only a flag is safe.
- * Given a fake immediate, the real `clearImmediate` stops all immediates on Node.js 20 and 22. Saving the fake one is no
- * better: called after `reset()`, the fake of `node:test` breaks the next test's fake timers.
+ * The real `clearImmediate` can't cancel a fake immediate. Saving the fake one is no better: called after `reset()`, the
+ * fake of `node:test` breaks the next test's fake timers.
  */
 function immediateAlarm(callback: () => void): () => void {
   const before = immediateFunctions();

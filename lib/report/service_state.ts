@@ -5,7 +5,6 @@
  * - a host's latest attempt to install a retained version (one deployed with `-retain`) failed.
  */
 import { compareBytewise } from "../base/go_text.ts";
-import { groupBy } from "../base/group_by.ts";
 import type { AgentReport } from "./report.ts";
 import {
   type AbsentMember,
@@ -107,7 +106,7 @@ export function levelOf({ condition }: Pick<Part, "condition">): Level {
  * shown as `member:value`.
  */
 export function textOf(parts: readonly Part[], all: readonly Part[] = parts): string {
-  const byMember = groupBy(all, ({ member }) => member);
+  const byMember = Map.groupBy(all, ({ member }) => member);
   return Object.entries(CONDITIONS).flatMap(([condition, { one, several }]) => {
     const names = parts.filter((part) => part.condition === condition).map(({ member, value }) => {
       return byMember.get(member)!.every((part) => part.condition === condition)

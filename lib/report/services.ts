@@ -1,6 +1,5 @@
 /** Lists the cluster's services and their state, based on the gossip that one agent has received. See checks.md. */
 import { compareBytewise } from "../base/go_text.ts";
-import { groupBy } from "../base/group_by.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { COPY_STATES, DEFAULT_WEIGHT, portsOf, type ServiceCopy } from "../base/service_copy.ts";
 import type { Writable } from "../base/writable.ts";
@@ -139,7 +138,7 @@ function absentMembers({ members, writtenAtMs, restarting = [] }: Gossip, only: 
 export function failedRunsOf(members: readonly MemberSummary[]): FailedRuns[] {
   const runs = members.filter(({ status, failedRuns }) => status === "alive" && failedRuns?.length)
     .flatMap(({ name: member, failedRuns }) => failedRuns!.map((name) => ({ name, member })));
-  return Array.from(groupBy(runs, ({ name }) => name), ([name, same]) => {
+  return Array.from(Map.groupBy(runs, ({ name }) => name), ([name, same]) => {
     return { name, members: same.map(({ member }) => member).sort(compareBytewise) };
   }).sort((a, b) => compareBytewise(a.name, b.name));
 }

@@ -2,7 +2,6 @@
  * Counts user events and queries by sender, so that `serf doctor` can report which member is flooding the cluster and
  * what it is sending.
  */
-import { groupBy } from "../base/group_by.ts";
 import type { Clock } from "../base/ports.ts";
 import { described, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 
@@ -90,7 +89,7 @@ export class Traffic {
     const windows = this.#windows.filter(({ index }) => index >= this.#index() - 1);
     const count = sumOf(windows);
     if (count < STORM_COUNT_MIN) return undefined;
-    const byName = groupBy(
+    const byName = Map.groupBy(
       windows.flatMap(({ senders }) => [...senders]),
       ([key]) => typeof key === "number" ? nameOf(key) : key,
     );

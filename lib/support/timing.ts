@@ -8,11 +8,8 @@ export async function waitAtMost(
   work: Promise<unknown>,
   limitMs: number,
 ): Promise<void> {
-  // The library also runs on Node.js 20, which lacks Promise.withResolvers().
-  let timer!: Timer;
-  const tooLate = new Promise<void>((resolve) => {
-    timer = new Timer(resolve);
-  });
+  const { promise: tooLate, resolve } = Promise.withResolvers<void>();
+  const timer = new Timer(resolve);
   clock.arm(timer, limitMs);
   try {
     await Promise.race([work, tooLate]);

@@ -9,8 +9,8 @@ import { run } from "./project.ts";
 const TOOLS = {
   "jest": "30.5.2",
   "publint": "0.3.25",
-  "@arethetypeswrong/cli": "0.18.5",
-  "rollup": "4.71.1", // Rollup 5 needs Node.js 22.
+  "@arethetypeswrong/cli": "0.18.6",
+  "rollup": "5.2.1",
   "@rollup/plugin-commonjs": "29.1.2",
   "@rollup/plugin-node-resolve": "16.1.0",
 };

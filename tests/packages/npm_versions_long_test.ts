@@ -2,16 +2,11 @@
 import { match } from "../support/assert.ts";
 import { documentedInstall, ENV, inFolder, shell } from "../support/installation.ts";
 
-/** npm 12 needs Node.js 22.22.2, 24.15 or newer. If this machine has an older one, it comes from conda-forge. */
-const NEW_NODE =
-  `node -e 'const [a, b] = process.versions.node.split("."); process.exit(a * 100 + +b >= 2415 ? 0 : 1)' ||
-  micromamba create -y -q -p "$PWD/node" -c conda-forge 'nodejs>=24.15'`;
-
-for (const [major, preparation] of [[10, "true"], [12, NEW_NODE]] as const) {
+for (const major of [11, 12]) {
   Deno.test(`npm ${major} installs the command and the library from a git URL`, () =>
     inFolder(async (folder) => {
-      await shell(folder, `${preparation}\nnpm install --prefix=npm npm@${major}`);
-      const PATH = `${folder}/npm/node_modules/.bin:${folder}/node/bin:${ENV.PATH}`;
+      await shell(folder, `npm install --prefix=npm npm@${major}`);
+      const PATH = `${folder}/npm/node_modules/.bin:${ENV.PATH}`;
       const run = (command: string) =>
         shell(folder, command, { PATH, npm_config_prefix: `${folder}/global` });
       match(await run("npm --version"), new RegExp(`^${major}\\.`));

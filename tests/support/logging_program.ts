@@ -70,7 +70,6 @@ if (setup === "restored timers") {
   timers.enable({ apis: ["setImmediate", "setTimeout"] });
   const fake = setImmediate(() => {});
   timers.reset();
-  // On Node.js 20 and 22, any later immediate now hangs the process, so the log must not set one.
   clearImmediate(fake);
 }
 member.close();

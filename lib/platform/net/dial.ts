@@ -55,7 +55,7 @@ export async function dialFirst(
     const endpoint = joinHostPort(hosts[0]!, port);
     throw new TransportError("refused", `dial tcp ${endpoint}: connect: connection refused`);
   }
-  // Node.js 20 may garbage-collect a timeout signal that was passed to `AbortSignal.any()`.
+  // Not `AbortSignal.timeout()`, whose timer can't be canceled.
   const end = new AbortController();
   const abort = () => end.abort();
   const cancelAlarm = alarm(abort, timeoutMs);

@@ -96,7 +96,6 @@ class ReplyStream {
   exchange(request: Uint8Array, flow: FlowControl): Promise<Uint8Array> {
     if (!this.isOpen) return Promise.reject(this.#error("closed", "EOF"));
     const credits = new CreditCounter(flow.windowBytes);
-    // The library runs on Node.js 20, which has no Promise.withResolvers().
     return new Promise((resolve, reject) => {
       this.#pending = { resolve, reject, flow, credits, receivedBytes: 0 };
       this.#write(request);

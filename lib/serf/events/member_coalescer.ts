@@ -1,6 +1,5 @@
 /** Coalesces member events, so that handlers see only the net change of each time window. See protocol.md D.13. */
 import { sameIp } from "../../base/address.ts";
-import { groupBy } from "../../base/group_by.ts";
 import type { Clock } from "../../base/ports.ts";
 import { isCertainEnd } from "../../base/status_reason.ts";
 import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.ts";
@@ -103,7 +102,7 @@ export class MemberCoalescer {
       if (members === undefined) byType.set(type, [latest.member]);
       else members.push(latest.member);
     }
-    for (const [type, members] of [...groupBy(vanished, departureOf), ...byType]) {
+    for (const [type, members] of [...Map.groupBy(vanished, departureOf), ...byType]) {
       this.#deliver({ type, members });
     }
   }

@@ -21,18 +21,15 @@ const CODE = "library.cjs";
  */
 const LOADER = "load.cjs";
 
-/** If esbuild bundles a program as an ES module, `require` throws. `getBuiltinModule` exists since Node.js 20.16 and 22.3. */
+/** If esbuild bundles a program as an ES module, `require` throws. */
 const BUILT_IN_MODULES: Plugin = {
   name: "built-in",
   setup({ onResolve, onLoad }) {
     const filter = /^node:/;
     const namespace = "built-in";
-    onResolve(
-      { filter },
-      ({ path, importer }) => importer === path ? { external: true } : { path, namespace },
-    );
+    onResolve({ filter }, ({ path }) => ({ path, namespace }));
     onLoad({ filter, namespace }, ({ path }) => ({
-      contents: `module.exports = process.getBuiltinModule?.("${path}") ?? require("${path}");`,
+      contents: `module.exports = process.getBuiltinModule("${path}");`,
     }));
   },
 };
