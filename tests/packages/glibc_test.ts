@@ -5,9 +5,14 @@ import { match } from "../support/assert.ts";
 import { inFolder } from "../support/installation.ts";
 import { CAN_MOUNT } from "../support/namespaces.ts";
 
-/** Copies the executable `$0` and its libraries into the working directory, and runs it with that as the root. */
+/**
+ * Copies the executable `$0`, its loader and its libraries into the working directory, and runs it with that as the
+ * root. The libraries go into /lib, because the loader finds a directory such as a newer GCC's only through its cache.
+ */
 const SCRIPT = `
-  cp --parents --dereference $(ldd "$0" | grep -o '/lib[^ ]*') .
+  mkdir lib
+  cp --dereference $(ldd "$0" | awk '$2 == "=>" { print $3 }') lib
+  cp --parents --dereference $(ldd "$0" | awk '$1 ~ "^/" { print $1 }') .
   cp "$0" serf
   mkdir proc
   mount -t proc proc proc
