@@ -8,8 +8,11 @@ export async function waitAtMost(
   work: Promise<unknown>,
   limitMs: number,
 ): Promise<void> {
-  const { promise: tooLate, resolve } = Promise.withResolvers<void>();
-  const timer = new Timer(resolve);
+  // A program that uses the library may replace Promise with one that lacks withResolvers(), such as Bluebird.
+  let timer!: Timer;
+  const tooLate = new Promise<void>((resolve) => {
+    timer = new Timer(resolve);
+  });
   clock.arm(timer, limitMs);
   try {
     await Promise.race([work, tooLate]);

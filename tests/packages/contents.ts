@@ -50,6 +50,10 @@ export async function testContents(folder: string, archive: string): Promise<voi
   ok(modules.includes("lib/library/member.ts"));
   deepEqual(modules.filter((path: string) => !LIBRARY_MODULES.some((each) => path.startsWith(each))), []);
 
+  // Programs replace the global Promise with that of zone.js or Bluebird, which can lack these functions.
+  const code = await Deno.readTextFile(`${folder}/node_modules/serf-agent/dist/npm/library.cjs`);
+  deepEqual(code.match(/Promise\s*\.(?:try|withResolvers)\b/g), null);
+
   const { size } = await Deno.stat(archive);
   ok(size < ARCHIVE_BYTES_MAX, `${archive} has ${size} bytes`);
 }

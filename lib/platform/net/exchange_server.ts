@@ -222,7 +222,8 @@ class InboundStream {
     const { clock, counters, longRequests, timeoutMs } = this.#context;
     const isQuick = this.#buffer.message.length <= QUICK_REQUEST_BYTES_MAX;
     const answer = isQuick ? this.#handle() : await new Promise<Answer>((resolve) => {
-      longRequests.run(() => resolve(Promise.try(() => this.#handle())));
+      // The async function turns an error into a rejection. The Promise of zone.js may lack Promise.try().
+      longRequests.run(() => resolve((async () => await this.#handle())()));
     });
     const reply = answer !== null && "create" in answer ? await this.#awaitReply(answer) : answer;
     const hasMore = this.#buffer.received > this.#buffer.message.length;
