@@ -88,7 +88,7 @@ export class EventHandlers {
   #description: Readonly<Record<string, string>> | undefined;
   // One entry for each script that has queued or active runs.
   readonly #queues = new Map<string, ScriptQueue>();
-  // One entry for each configured script that has run at least once.
+  // One entry for each configured script that has had or inherited a run.
   readonly #scriptStats = new Map<string, ScriptStats>();
   // The runs in progress, with their start times. At most `parallel` per script.
   readonly #runs = new Map<Promise<void>, number>();
@@ -258,8 +258,8 @@ export class EventHandlers {
   }
 
   /**
-   * Replaces all handlers. Running scripts continue. Events queued for an edited command pass to the new command, and
-   * those for a removed one are dropped. Other queued events use the handler's new options, or its old options if its
+   * Replaces all handlers. Running scripts continue. The queue of an edited command passes to the new command, and
+   * the queue of a removed one is dropped. Other queued events use the handler's new options, or its old options if its
    * filters changed.
    */
   replace(handlers: readonly EventHandler[]): void {
@@ -288,10 +288,11 @@ export class EventHandlers {
     return [...this.#names.values()];
   }
 
-  /** Returns statistics about each configured script that has run at least once. */
+  /** Returns statistics about each configured script that has had or inherited a run. */
   reports(): HandlerReport[] {
     return Array.from(this.#scriptStats, ([script, stats]) => {
-      return stats.report(this.#nameOf(script), this.#queues.get(script)?.waiting.length ?? 0);
+      const queue = this.#queues.get(script);
+      return stats.report(this.#nameOf(script), queue?.waiting.length ?? 0, queue?.oldestStart);
     });
   }
 
@@ -343,18 +344,31 @@ export class EventHandlers {
   }
 
   /**
-   * Moves the queued runs of edited commands to the queues of the new commands. They don't wait for a run of the old
-   * command, because the edit may be the fix for a command that hangs.
+   * Passes the runs of edited commands to the queues of the new commands. That includes the runs in progress, because
+   * an older event that finishes last would undo a newer one.
    */
   #handOver(edits: HandlerEdits): void {
+    const heirOf = (script: string, { event, handler: { tags } }: ScriptRun) =>
+      edits.heirsOf(event, hashScript(script)).map((index) => this.#handlers[index]!)
+        .find((each) => tagsText(each.tags) === tagsText(tags));
     for (const queue of this.#queues.values()) queue.undoStarts();
     // Two handlers can swap their commands, so empty all queues first.
-    const taken = Array.from(this.#queues.values(), (queue) => ({ queue, runs: queue.takeAll() }));
-    for (const { queue, runs } of taken) {
+    const taken = Array.from(this.#queues, ([script, queue]) => {
+      return { script, queue, running: [...queue.running], runs: queue.takeAll() };
+    });
+    for (const { script, queue, running, runs } of taken) {
+      for (const [run, start] of running) {
+        const heir = heirOf(script, run)?.script;
+        if (heir === undefined) continue;
+        this.#queueOf(heir).running.set(run, start);
+        // The report must show the run, in case it hangs.
+        this.#statsOf(heir);
+        const text = `Later events for '${this.#nameOf(heir)}' wait until its previous command exits`;
+        this.#logger.log(LogLevel.info, `agent: ${text}. If that command is stuck, kill its process`);
+      }
       for (const run of runs) {
-        const { event, handler: { script, tags }, saved, watcher } = run;
-        const heirs = edits.heirsOf(event, hashScript(script)).map((index) => this.#handlers[index]!);
-        const handler = heirs.find((each) => tagsText(each.tags) === tagsText(tags));
+        const { event, saved, watcher } = run;
+        const handler = heirOf(script, run);
         // A rollout has checked and prepared the host with the old handler, so it fails instead.
         if (handler === undefined || run.isDeployment || run.isPreparation) {
           queue.add(run);
@@ -422,6 +436,12 @@ export class EventHandlers {
     const queue = this.#queues.get(script) ?? new ScriptQueue(this.#nameOf(script));
     this.#queues.set(script, queue);
     return queue;
+  }
+
+  #statsOf(script: string): ScriptStats {
+    const stats = this.#scriptStats.get(script) ?? new ScriptStats(this.#platform.clock);
+    this.#scriptStats.set(script, stats);
+    return stats;
   }
 
   #enqueue(run: ScriptRun): void {
@@ -497,22 +517,21 @@ export class EventHandlers {
 
   async #run(run: ScriptRun, queue: ScriptQueue): Promise<void> {
     const { handler: { script }, event, watcher, isDeployment } = run;
-    const stats = this.#scriptStats.get(script) ?? new ScriptStats(this.#platform.clock);
-    this.#scriptStats.set(script, stats);
-    const start = stats.onStart(event, isDeployment);
-    queue.running.add(run);
+    const stats = this.#statsOf(script);
+    const start = stats.startOf(event, isDeployment);
+    queue.running.set(run, start);
     if (isSerial(run)) this.#isSerialRunning = true;
     const { failure, lastLine, answered, end } = await runHandler(this.#context, run);
     void answered.then(() => releaseQuery(event));
     this.#endStart(run);
-    queue.running.delete(run);
+    const queues = [...this.#queues].filter(([, each]) => each.running.delete(run));
     if (isSerial(run)) this.#isSerialRunning = false;
     this.#metrics.sample(`agent.invoke.${queue.name}`, stats.onEnd(start, failure, lastLine));
     if (failure !== "") this.onFailure(queue.name, failure);
     watcher?.onEnd(end);
-    this.#startWaiting(queue);
+    for (const [, each] of queues) this.#startWaiting(each);
     this.#startNextSerial();
-    if (queue.isIdle) this.#queues.delete(script);
+    for (const [key, each] of queues) if (each.isIdle) this.#queues.delete(key);
   }
 
   #onBegun(run: ScriptRun): void {

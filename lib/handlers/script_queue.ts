@@ -2,6 +2,7 @@
 import type { SerfEvent } from "../serf/events.ts";
 import type { EventHandler } from "./event_handler.ts";
 import type { SavedEvent } from "./saved_records.ts";
+import type { ScriptStart } from "./script_stats.ts";
 
 /** Approximate memory use of a queued event (excluding its name and payload), and of each member in a member event. */
 const RUN_BYTES = 512;
@@ -77,7 +78,8 @@ export interface ScriptRun {
 export class ScriptQueue {
   /** The script's name in reports. Stored here because runs can continue after their handler is removed. */
   name: string;
-  readonly running = new Set<ScriptRun>();
+  /** The runs in progress. After an edit of the command, they include the old command's runs. */
+  readonly running = new Map<ScriptRun, ScriptStart>();
   /** Runs that are waiting for their start to be recorded on disk, oldest first. At most `parallel` entries. */
   readonly starting: { readonly run: ScriptRun; undo: () => void }[] = [];
   /** True while runs restored after a restart are waiting for the agent to serve RPC requests. */
@@ -97,7 +99,11 @@ export class ScriptQueue {
 
   /** The runs that are in progress, starting or queued. */
   get all(): ScriptRun[] {
-    return [...this.running, ...this.starting.map(({ run }) => run), ...this.#waiting];
+    return [...this.running.keys(), ...this.starting.map(({ run }) => run), ...this.#waiting];
+  }
+
+  get oldestStart(): ScriptStart | undefined {
+    return [...this.running.values()].sort((a, b) => a.atMs - b.atMs)[0];
   }
 
   /** Approximate memory use of the queued runs. */

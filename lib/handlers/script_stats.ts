@@ -22,8 +22,6 @@ export class ScriptStats {
   readonly #clock: Clock;
   #runs = 0;
   #failures = 0;
-  // One entry per running process, oldest first. Bounded by the handler's `parallel` option.
-  readonly #running = new Set<ScriptStart>();
   /** The monotonic end times of the last run and the last failed run, in milliseconds. */
   #endedMs: number | undefined = undefined;
   #failedMs: number | undefined = undefined;
@@ -41,10 +39,8 @@ export class ScriptStats {
     this.#clock = clock;
   }
 
-  onStart(event: SerfEvent, isDeployment = false): ScriptStart {
-    const start = { atMs: this.#clock.nowMs(), isDeployment, event: eventText(event) };
-    this.#running.add(start);
-    return start;
+  startOf(event: SerfEvent, isDeployment = false): ScriptStart {
+    return { atMs: this.#clock.nowMs(), isDeployment, event: eventText(event) };
   }
 
   /**
@@ -55,7 +51,6 @@ export class ScriptStats {
    */
   onEnd(start: ScriptStart, failure: string, lastLine: string): number {
     this.#runs++;
-    this.#running.delete(start);
     this.#endedMs = this.#clock.nowMs();
     this.#lastMs = this.#endedMs - start.atMs;
     this.#wasDeployment = start.isDeployment;
@@ -77,9 +72,9 @@ export class ScriptStats {
   /**
    * @param command the name of the script without arguments.
    * @param waiting the number of events queued for the script.
+   * @param oldest the start of the oldest run in progress.
    */
-  report(command: string, waiting: number): HandlerReport {
-    const [oldest] = this.#running;
+  report(command: string, waiting: number, oldest: ScriptStart | undefined): HandlerReport {
     const unresolved = [...this.#unresolved.values()].at(-1);
     return {
       command,

@@ -338,18 +338,13 @@ for (const [name, [before, after, expected]] of Object.entries(EDITS)) {
       let life = await Life.start(before);
       await life.send(numbers(4));
       const started = [...life.platform.scripts];
-      const runs = [];
       if (way !== "a restart") life.agent.handlers.replace(after.map(parseEventHandler));
       await pass(life.platform, 100);
       if (way === "a reload") {
-        const texts = life.platform.scripts.map(({ text }) => text);
-        deepEqual(texts, [...new Set(texts)], "each command has one run at a time");
+        deepEqual(life.platform.scripts, started, "the next run waits for the old command");
         for (const script of started) script.end();
-      } else {
-        const begun = life.platform.scripts.filter((script) => !started.includes(script));
-        runs.push(...begun.map(({ text, input }) => `${text} ${input.trim()}`));
-        life = await Life.start(after, way === "a restart" ? life.stop() : life.kill());
-      }
+      } else life = await Life.start(after, way === "a restart" ? life.stop() : life.kill());
+      const runs = [];
       for (await pass(life.platform, 100); life.running.length > 0; await pass(life.platform, 100)) {
         runs.push(`${life.platform.scripts[0].text} ${life.running[0]}`);
         life.platform.scripts[0].end();
@@ -361,17 +356,24 @@ for (const [name, [before, after, expected]] of Object.entries(EDITS)) {
 }
 
 for (const retained of [false, true]) {
-  Deno.test(`an edited command does not wait for a hung run of the old one (retained: ${retained})`, async () => {
-    const handler = (command: string) => ({ command, events: ["user:deploy"], retained });
-    const life = await Life.start([handler("x")]);
-    await life.send(numbers(2));
-    life.agent.handlers.replace([parseEventHandler(handler("y"))]);
-    await life.send(["2"]);
-    deepEqual(life.running, ["0", "1"]);
-    life.platform.scripts[1].end();
-    await pass(life.platform, 100);
-    deepEqual(life.running, ["0", "2"]);
-  });
+  for (const [queued, commands] of [[0, ["y"]], [1, ["y"]], [1, ["y", "z"]], [0, ["y", "x"]]] as const) {
+    const name = `${queued} queued, edited to ${commands.join(" and ")}, retained: ${retained}`;
+    Deno.test(`an edited command waits for a run of the old one, and reports that run (${name})`, async () => {
+      const handler = (command: string) => ({ command, events: ["user:deploy"], retained });
+      const life = await Life.start([handler("x")]);
+      await life.send(numbers(1 + queued));
+      const [{ runningSinceMs }] = life.agent.handlers.reports();
+      for (const command of commands) life.agent.handlers.replace([parseEventHandler(handler(command))]);
+      await life.send(["new"]);
+      deepEqual(life.running, ["0"]);
+      deepEqual(
+        life.agent.handlers.reports().map((each) => [each.command, each.runningSinceMs, each.waiting]),
+        [[commands.at(-1), runningSinceMs, queued + 1]],
+      );
+      deepEqual(await life.drain(), [...numbers(1 + queued), "new"]);
+      equal(life.agent.handlers.reports()[0].runningSinceMs, 0);
+    });
+  }
 }
 
 Deno.test("a run is reported, once, if the agent is killed before the handler's script is sure to run", async () => {
