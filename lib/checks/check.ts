@@ -7,6 +7,7 @@ import type { CheckSpec } from "./check_spec.ts";
 import type { CheckState } from "./check_state.ts";
 import { Explainer } from "./explainer.ts";
 import type { ProbePlatform } from "./probes.ts";
+import type { SearchTurns } from "./search_turns.ts";
 
 /** How long a newly started process has to pass its check. */
 const START_MS = 60_000;
@@ -34,6 +35,7 @@ export class Check {
     readonly spec: CheckSpec,
     readonly state: CheckState,
     platform: ProbePlatform,
+    turns: SearchTurns,
     onChange: (before: CheckStatus) => void,
     onStartingChange: () => void = () => {},
   ) {
@@ -41,7 +43,7 @@ export class Check {
     this.#onChange = onChange;
     this.#onStartingChange = onStartingChange;
     this.explainer = new Explainer(spec.explain, platform, () => this.#onExplanation());
-    this.runner = new CheckRunner(spec, platform, (failure) => this.#onResult(failure));
+    this.runner = new CheckRunner(spec, platform, turns, (failure) => this.#onResult(failure));
   }
 
   stop(): void {

@@ -4,9 +4,12 @@ import { Timer } from "../base/timer_heap.ts";
 import { BodyDiscarder } from "./body_discarder.ts";
 import type { CheckSpec } from "./check_spec.ts";
 import { probe, type ProbePlatform } from "./probes.ts";
+import type { SearchTurns } from "./search_turns.ts";
 
 /** Maximum check interval while a rollout is observing the service. */
 const SHORT_INTERVAL_MS = 1_000;
+/** How often a check that is waiting for its turn tries again. */
+const TURN_POLL_MS = 20;
 
 /**
  * Every run produces a result within its timeout. At most one probe runs at a time. If a probe cannot be killed, for
@@ -15,6 +18,7 @@ const SHORT_INTERVAL_MS = 1_000;
 export class CheckRunner {
   readonly #spec: CheckSpec;
   readonly #platform: ProbePlatform;
+  readonly #turns: SearchTurns;
   readonly #onResult: (failure: string) => void;
   readonly #bodies: BodyDiscarder;
   /** Times out the current run, or starts the next run. */
@@ -30,9 +34,15 @@ export class CheckRunner {
   #nextResult: PromiseWithResolvers<void> | undefined = undefined;
 
   /** @param onResult receives the failure reason, or "" if the run passed. */
-  constructor(spec: CheckSpec, platform: ProbePlatform, onResult: (failure: string) => void) {
+  constructor(
+    spec: CheckSpec,
+    platform: ProbePlatform,
+    turns: SearchTurns,
+    onResult: (failure: string) => void,
+  ) {
     this.#spec = spec;
     this.#platform = platform;
+    this.#turns = turns;
     this.#onResult = onResult;
     this.#bodies = new BodyDiscarder(platform.clock, spec.intervalMs);
   }
@@ -66,6 +76,8 @@ export class CheckRunner {
   #begin(): void {
     const { clock } = this.#platform;
     this.#run?.abort();
+    this.#run = undefined;
+    if (!this.#turns.tryTake(this.#spec, clock.nowMs())) return clock.arm(this.#timer, TURN_POLL_MS);
     this.#run = new AbortController();
     this.#beganMs = clock.nowMs();
     clock.arm(this.#timer, this.#spec.timeoutMs);
@@ -82,6 +94,7 @@ export class CheckRunner {
       if (run !== this.#run) continue;
       // The probe has ended, so nothing is left to abort.
       this.#run = undefined;
+      this.#turns.release(this.#spec);
       this.#end(failure);
     }
   }

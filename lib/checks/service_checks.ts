@@ -15,6 +15,7 @@ import { allTagsOf, copiesOf, validateTags } from "./copies.ts";
 import { Drains } from "./drains.ts";
 import { ALL, covers, type Hold } from "./targets.ts";
 import type { ProbePlatform } from "./probes.ts";
+import { SearchTurns } from "./search_turns.ts";
 import { finished } from "../support/timing.ts";
 
 export { parseChecks } from "./check_spec.ts";
@@ -45,6 +46,7 @@ export class ServiceChecks {
   readonly #context: ChecksContext;
   readonly #file: CheckFile | undefined;
   readonly #drains: Drains;
+  readonly #turns = new SearchTurns();
   #checks: readonly Check[] = [];
   /** The agent's tags at the last reload. They stay published while their check has no result yet. */
   #tagsAtReload: Tags = new Map();
@@ -394,7 +396,7 @@ export class ServiceChecks {
       this.#file?.save();
     };
     const onChange = (before: CheckState["status"]) => this.#onChange(spec, state, before);
-    return new Check(spec, state, this.#context.platform, onChange, onStartingChange);
+    return new Check(spec, state, this.#context.platform, this.#turns, onChange, onStartingChange);
   }
 
   #onChange(

@@ -1,5 +1,6 @@
 /** What happens to the connection of an HTTP check after the status. In virtual time. */
 import { CheckRunner } from "../../../lib/checks/check_runner.ts";
+import { SearchTurns } from "../../../lib/checks/search_turns.ts";
 import { parseChecks } from "../../../lib/checks/check_spec.ts";
 import { sleep } from "../../../lib/support/timing.ts";
 import { nextTurn } from "../../lab/waiting.ts";
@@ -29,7 +30,7 @@ async function start(pieces: readonly (string | number)[], interval = "1m") {
     return Promise.resolve({ read, close, write() {} });
   };
   const [spec] = parseChecks([{ tags: { web: "" }, http: "http://127.0.0.1/", interval }], platform.files);
-  const runner = new CheckRunner(spec, platform, (failure) => seen.results.push(failure));
+  const runner = new CheckRunner(spec, platform, new SearchTurns(), (failure) => seen.results.push(failure));
   // No time passes here, so the result cannot wait for the body.
   await runner.runNow();
   await nextTurn();

@@ -334,3 +334,29 @@ Deno.test("Saved results are used after a restart that takes half a minute, but 
     equal(await host.after(0), reboots ? "" : "web");
   }
 });
+
+Deno.test("Checks with pgrep take turns, so that they cannot find each other", async () => {
+  const host = new Host();
+  const commands = ["pgrep -f shop", "/usr/bin/pgrep -f shop && test -e up", "pkill -0 -f shop"];
+  for (const command of commands) host.hanging.add(command);
+  const checks = commands.map((command, i) => ({ tags: { [`s${i}`]: "up" }, command, interval: "1s" }));
+  await host.start({ checks: [...checks, WEB] });
+  equal(await host.after(0), "web");
+  for (let run = 0; run < 9; run++) {
+    while (host.scripts.length === 0) await pass(host, 10);
+    await pass(host, 50);
+    deepEqual(host.scripts.map(({ text }) => text), [commands[run % 3]]);
+    host.scripts[0].end();
+    await pass(host, 0);
+  }
+  equal(await host.after(0), "s0 s1 s2 web");
+});
+
+Deno.test("A check with pgrep that hangs doesn't make another one time out", async () => {
+  const host = new Host();
+  host.hanging.add("pgrep -f db && hang");
+  const web = { ...WEB, command: "pgrep -f web", timeout: "100ms" };
+  await host.start({ checks: [{ ...DB, command: "pgrep -f db && hang" }, web] });
+  for (let i = 0; i < 10; i++) equal(await host.after(1_000), "web");
+  ok(!host.log.join("").includes("The check 'web' fails"));
+});
