@@ -7,7 +7,7 @@ import { shellCommand } from "../../base/shell_command.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base, CommandUpload } from "../file_sets/command_upload.ts";
 import { type RetainedEntry, versionIn } from "../../retained/entry.ts";
-import { unmeantFiles } from "../file_sets/file_rule.ts";
+import { type Candidate, unmeantFiles } from "../file_sets/file_rule.ts";
 import { type Grant, hostList, lineageOf, type Origins } from "../model/origins.ts";
 import { goodVersionOf, isGoodRun } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
@@ -27,6 +27,7 @@ import { type Conflict, refusalText } from "./kept_files_refusal.ts";
 import {
   missingFilesText,
   otherFilesWarning,
+  outdatedFiles,
   type OwnSet,
   type PayloadFiles,
   payloadFilesOf,
@@ -103,6 +104,7 @@ export class KeepFilesResolver {
       else if (conflict !== undefined) {
         refusal ??= refusalText(conflict, settings, history, this.#keepFrom !== "");
       } else {
+        if (described !== undefined) await checkCode(settings, targets, described, options.own);
         const isSame = this.#base !== undefined && isSameIdentity(base!, this.#base);
         const chosen = isSame ? settings : await this.#withBase(leader, settings, base!, options.own);
         const origins = described?.origins;
@@ -219,6 +221,19 @@ function conflictOf(
   }).filter(({ files }) => files.length > 0);
   const files = [...new Set(changes.flatMap((change) => change.files))].sort();
   return files.length === 0 ? undefined : { base, files, affected: changes.map(({ host }) => host) };
+}
+
+/** @throws {Error} if the targets would keep their old code under a payload that other hosts got with new code. */
+async function checkCode(
+  { version, namedFiles, dropped = [] }: Settings,
+  targets: TargetFiles,
+  base: Candidate,
+  { elsewhere }: PayloadFiles,
+): Promise<void> {
+  if (elsewhere === undefined || base.version === version) return;
+  const sent = await targets.describe({ ...identityOf(elsewhere), holder: "" });
+  const outdated = sent ? outdatedFiles(base.origins, sent, [...namedFiles, ...dropped]) : [];
+  if (outdated.length > 0) throw new Error(missingFilesText(version, outdated));
 }
 
 /** A host that may take the base's file may also take the edited one. */

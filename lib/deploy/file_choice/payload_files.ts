@@ -1,7 +1,10 @@
 /** Stops `-keep-files` from mixing versions, such as redeploying v1 with the archive that was sent for v2. */
+import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { isFileName } from "../../transfer/file_set.ts";
 import type { Base } from "../file_sets/command_upload.ts";
+import type { Candidate } from "../file_sets/file_rule.ts";
 import { fileFlags, filesText } from "../model/advised_command.ts";
+import { ABSENT, lineageOf, namesIn, type Origins } from "../model/origins.ts";
 import { belongsTo, type KnownRelease } from "../model/release.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted, wasTarget } from "../rollback/history.ts";
@@ -21,6 +24,8 @@ export interface PayloadFiles {
   readonly missing: readonly string[];
   /** Like `missing`, but for releases of this payload that went only to other hosts. */
   readonly missingElsewhere: readonly string[];
+  /** The last release of this payload that gave files only to other hosts. */
+  readonly elsewhere: KnownRelease | undefined;
   /** The payload's own file set, if that was the last release for all targets and at least one started deploying it. */
   readonly ownSet: OwnSet | undefined;
 }
@@ -48,11 +53,30 @@ export function payloadFilesOf(
   const missing = unnamedFiles(own.filter((release) => reached(release) > 0), named);
   const names = unnamedFiles(own.filter((release) => reached(release) === hosts.length), named);
   const promoted = missing.filter((name) => !names.includes(name));
+  const foreign = own.filter((release) => reached(release) === 0);
   return {
     missing,
-    missingElsewhere: unnamedFiles(own.filter((release) => reached(release) === 0), named),
+    missingElsewhere: unnamedFiles(foreign, named),
+    elsewhere: foreign.findLast(({ files }) => files),
     ownSet: holder && { ...identityOf(last!), holder: holder[0], release: last!, names, promoted },
   };
+}
+
+/**
+ * The base's files that the payload's code has replaced on other hosts. Keeping them would give the old code a new
+ * label. If the command sends some of the code, the rest may be those hosts' secrets, so the result is empty.
+ * @param sent the set that the other hosts got.
+ */
+export function outdatedFiles(base: Origins, sent: Candidate, named: readonly string[]): string[] {
+  const code = sent.origins.files.filter(({ name, codeOf }) =>
+    codeOf === sent.version && name !== SIGNATURE_FILE
+  );
+  if (code.some(({ name }) => named.includes(name))) return [];
+  return namesIn(base).filter((name) =>
+    code.some((file) =>
+      file.name === name && file.key !== ABSENT && file.replaces.includes(lineageOf(base, name).key)
+    )
+  ).sort();
 }
 
 export function missingFilesText(version: string, missing: readonly string[]): string {

@@ -79,6 +79,13 @@ const ENDS = [
   ["a returning host refuses the successor of a canary's secret", `${FIRST}; v1 K env=own @a; v2 app=2 env=own2 @a; down b; v2 S R; up b`, "v2(2,own2) v1(1,e1), exit 0"],
   ["an event doesn't let -keep-files carry over a canary's secret", `${GROUPS}; v2 app=2 env=own @a; ev v2; v2 K app=2b`, "v2(2,own) v1(1,prod), exit 1"],
   ["a new secret finishes a promotion that failed", `${FIRST}; v2 K app=2 @a; v2 fail=a; v2 K env=e2`, "v2(2,e2) v2(2,e2), exit 0"],
+  ["old code doesn't get a canary's label", `${FIRST}; v2 K app=2 @a; v2 K @b`, "v2(2,e1) v1(1,e1), exit 1"],
+  ["nor does it with a new secret", `${GROUPS}; v2 K app=2 @a; v2 K env=own @b`, "v2(2,stage) v1(1,prod), exit 1"],
+  ["nor if the canary's secret was sent again", `${GROUPS}; v2 app=2 env=stage @a; v2 K env=own @b`, "v2(2,stage) v1(1,prod), exit 1"],
+  ["nor after two canaries", `${GROUPS}; v2 K app=2 @a; v3 K app=3 @a; v3 K @b`, "v3(3,stage) v1(1,prod), exit 1"],
+  ["a group that gets the code keeps its secret", `${FIRST}; v2 app=2 env=own @a; v2 K app=2 @b`, "v2(2,own) v2(2,e1), exit 0"],
+  ["a group keeps its files if the payload changed none", `${GROUPS}; v2 app=1 env=stage @a; v2 K @b`, "v2(1,stage) v2(1,prod), exit 0"],
+  ["or if it changed only the other group's secret", `${GROUPS}; v2 K env=own @a; v2 K @b`, "v2(1,own) v2(1,prod), exit 0"],
   ["a failed rollout to all hosts grants nothing", `${GROUPS}; v2 app=2 env=e2 fail=a; v2 @a; v2 S`, "v2(2,e2) v1(1,prod), exit 1"],
 
   ["-retain is refused while production is down", `${GROUPS}; down b; v2 R app=2 env=stage @a; up b`, "v1(1,stage) v1(1,prod), exit 1"],
