@@ -380,10 +380,13 @@ testInit("a second agent on a host gets ports of its own, or no files", async (o
   await one.refuses(join, /^Port 7946 is already in use/);
   const output = await one.run(`${join} -port=7947`);
   ok(!output.includes("Warning"), output);
-  await one.startAgent();
+  await one.startAgent(
+    `${/^Start the agent: (.*)/m.exec(output)![1]} -event-handler='query:who=serf info | grep name'`,
+  );
   await one.untilAlive(2);
   const [exports] = /export SERF_RPC_ADDR=\S+ SERF_TOKEN_DIR=\S+/.exec(output)!;
   match(await one.run(`${exports}; serf info`), /name = second/);
+  match(await one.run(`${exports}; serf query -first -timeout=5m who`), /name = second/);
 });
 
 testInit(

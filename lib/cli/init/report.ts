@@ -1,4 +1,5 @@
 /** Reports the files that `serf init` wrote. */
+import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { DEFAULT_CLUSTER, DEFAULT_RPC_ADDRESS, unitOf } from "../../access/clusters.ts";
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import type { Invitation } from "../../agent/invitation.ts";
@@ -82,8 +83,12 @@ export class Report {
     );
   }
 
-  files({ address, others }: OwnAddress, boundPort: number, isFirstHost: boolean): void {
-    const { cluster, config, keyring, printCommand, startCommand, user } = this.#places;
+  files(
+    { address, others }: OwnAddress,
+    { bind, rpcAddr }: Pick<AgentConfig, "bind" | "rpcAddr">,
+    isFirstHost: boolean,
+  ): void {
+    const { cluster, config, keyring, printCommand, user } = this.#places;
     this.say(`Wrote ${config} and ${keyring}. This host is ${address.host}.`);
     if (others !== "") {
       this.say(
@@ -96,12 +101,21 @@ export class Report {
         `The cluster '${cluster}' uses the port ${address.port}. Allow UDP and TCP on this port between its members.`,
       );
       if (user !== undefined) this.say(`Commands need -cluster=${cluster}, or SERF_CLUSTER=${cluster}.`);
-    } else if (boundPort !== DEFAULT_PORT) {
+    } else if (bind.port !== DEFAULT_PORT) {
       this.say(
         `This host uses the port ${address.port}. Allow UDP and TCP on this port between the members.`,
       );
     }
-    this.restart("Start the agent", startCommand);
+    this.restart("Start the agent", this.#startCommand(rpcAddr));
+  }
+
+  /** Handlers inherit the address. Without it, their `serf` commands would act on the agent at the default address. */
+  #startCommand(rpcAddr: string): string {
+    const { cluster, startCommand, user } = this.#places;
+    const isFound = user !== undefined || cluster !== DEFAULT_CLUSTER || rpcAddr === DEFAULT_RPC_ADDRESS;
+    return isFound || this.#isWindows
+      ? startCommand
+      : `env SERF_RPC_ADDR=${shellWord(rpcAddr) ?? "VALUE"} ${startCommand}`;
   }
 
   secret(invitation: Invitation): void {

@@ -302,7 +302,7 @@ class SetUp {
     for (const text of faults) this.#report.warn(text);
     if (added.length > 0) this.#report.access();
     this.#report.variables(config.rpcAddr, added.length > 0);
-    this.#report.files(own, config.bind.port, invitation === undefined);
+    this.#report.files(own, config, invitation === undefined);
     if (invitation !== undefined) return;
     const made = { ...invitationTo(decodeGoBase64(key), [own.address], config), isRestricted };
     this.#report.secret(withAddresses(made, retryJoin));
