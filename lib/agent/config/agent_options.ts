@@ -130,8 +130,8 @@ const NETWORK = {
   ),
   protocol: option(
     { key: "protocol", flag: "protocol", hint: "=n", type: "positive", default: 5, since: "0.9.4" },
-    "The Serf protocol version, from 2 to 5. The default is the latest. Use a lower version only while you " +
-      "are upgrading a cluster from an old release.",
+    "The Serf protocol version, from 2 to 5. The default is the latest. Use a lower version only if the " +
+      "cluster has HashiCorp agents that don't support the latest one.",
   ),
   packetSize: option(
     {

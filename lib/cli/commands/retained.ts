@@ -17,9 +17,10 @@ export default defineCommand({
   name: "retained",
   args: "[options] [name]",
   about: [
-    "Lists the retained values. A retained value is the latest payload sent with 'serf event -retain' or " +
-    "'serf rollout -retain'. The cluster keeps it so that new and returning hosts can catch up. If you " +
-    "give an event name, the command prints just that event's payload, in full.",
+    "Lists the retained values. A retained value is the payload that the cluster keeps for an event name, " +
+    "so that new and returning hosts can catch up. Set it with 'serf event -retain' or " +
+    "'serf rollout -retain'. Later rollouts to all hosts replace it. If you give an event name, the " +
+    "command prints just that event's payload, in full.",
   ],
   flags: [
     flag(
