@@ -24,6 +24,8 @@ const VERSIONS_MAX = 64;
 const WITNESSES_MAX = 1;
 /** Timeout for connecting to another agent and fetching its report, excluding {@linkcode Peers.slackMs}. */
 const REPORT_MS = 1_500;
+/** A request that fails after this long has timed out. Other failures are immediate. */
+const SILENT_MS = 1_000;
 /** The longest round-trip time that the default timeouts allow for. Each TCP request takes two round trips. */
 const ROUND_TRIP_MS = 500;
 /**
@@ -36,6 +38,9 @@ export class Peers {
   readonly failures: PeerFailures;
   readonly #serf: Serf;
   readonly #history: MemberHistory;
+  readonly #clock: Clock;
+  /** The members whose last poll timed out. Beyond RESULTS_MAX entries, the oldest is removed. */
+  readonly #silent = new Map<string, "asking" | "idle">();
   // The latest link test for each member. Beyond RESULTS_MAX entries, the oldest is removed.
   readonly #results = new Map<string, LinkTest>();
   #askedCount = 0;
@@ -46,6 +51,7 @@ export class Peers {
     this.failures = new PeerFailures(serf, clock);
     this.#serf = serf;
     this.#history = history;
+    this.#clock = clock;
   }
 
   /**
@@ -119,12 +125,12 @@ export class Peers {
     this.#askedCount += names.length;
     // Mark the members as asked, so that a concurrent call does not ask them again.
     for (const name of names) this.#history.setVersion(name, "");
-    await Promise.all(names.map((name) => this.askFor(name, [])));
+    await Promise.all(names.map((name) => this.#poll(name)));
   }
 
   /** Requests one member's software version, unless it has been asked. */
   async learnVersion(name: string): Promise<void> {
-    await (this.#history.isUnasked(name) ? this.askFor(name, []) : this.#catchingUp?.done);
+    await (this.#history.isUnasked(name) ? this.#poll(name) : this.#catchingUp?.done);
   }
 
   /** Asks the members for what gossip does not carry: their versions, and the failed members that only they list. */
@@ -141,7 +147,7 @@ export class Peers {
 
   /** Sends no request unless a peer has listed a member that this agent doesn't know. */
   refreshFailures(): Promise<void> {
-    return this.failures.refresh((peer) => this.askFor(peer, []));
+    return this.failures.refresh((peer) => this.#poll(peer));
   }
 
   /** Returns the name of the agent that answers at this member's advertised address, if any. */
@@ -151,6 +157,23 @@ export class Peers {
     if (address === undefined) return undefined;
     const node = { name: "", address };
     return (await reportFrom((done) => memberlist.ask(node, encodeRequest([]), REPORT_MS, done)))?.name;
+  }
+
+  /**
+   * Requests a member's report, but doesn't wait for it if the last request timed out. Otherwise, one blocked port would
+   * delay every answer of this agent.
+   */
+  async #poll(name: string): Promise<void> {
+    const state = this.#silent.get(name);
+    if (state === "asking") return;
+    if (state === "idle") this.#silent.set(name, "asking");
+    const startMs = this.#clock.nowMs();
+    const asked = this.askFor(name, []).then((report) => {
+      const isSilent = report === undefined && this.#clock.nowMs() - startMs >= SILENT_MS;
+      if (isSilent) setNewest(this.#silent, name, "idle", RESULTS_MAX);
+      else this.#silent.delete(name);
+    });
+    if (state === undefined) await asked;
   }
 
   #isOther(name: string): boolean {

@@ -1,6 +1,7 @@
 /** A host that died before an agent started still shows up on that agent, because its peers list it. */
 import type { Machine } from "../../lab/doctor/machine.ts";
 import { statusText } from "../../../lib/cli/diagnostics/status_text.ts";
+import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { Site } from "./site.ts";
 
@@ -59,4 +60,27 @@ Deno.test("doctor: an agent that joins while a host is only suspected learns of 
   match(await view(site, spare), / of 3, 3 members/);
   await site.run(60_000);
   equal(await view(site, spare), "3 of 4, 3 members");
+});
+
+Deno.test("services: a member whose TCP port is blocked delays only the first answer, and is asked again", async () => {
+  const [site, n1, n2] = await Site.start(3);
+  site.faults.cut(ANY_HOST, n2.host, CutKind.handshakes);
+  site.restart(n1);
+  await site.run(30_000);
+  const isPrompt = async () => {
+    let isAnswered = false;
+    void n1.agent.services("").then(() => isAnswered = true);
+    await site.run(200);
+    const result = isAnswered;
+    await site.run(3_000);
+    return result;
+  };
+  deepEqual([await isPrompt(), await isPrompt(), await isPrompt()], [false, true, true]);
+  const version = async () =>
+    (await site.until(n1.agent.report())).members.find(({ name }) => name === "n2").version;
+  equal(await version(), "");
+  site.faults.heal();
+  await site.run(3_000);
+  await isPrompt();
+  match(await version(), /^\d/);
 });
