@@ -13,3 +13,7 @@ Deno.test("A rollout without files is not blamed for the drain of the rollout th
 Deno.test("-keep-files may keep the payload's own files from a rollout that no host began", async () => {
   await assertSeeds(2_200_106, 1, [], "files");
 });
+
+Deno.test("A host that leaves after a long pause is started again before the last rollouts", async () => {
+  await assertSeeds(810_120, 1, [], "files");
+});

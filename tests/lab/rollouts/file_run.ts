@@ -184,6 +184,10 @@ export class FileRun {
     }
     await world.reach(() => world.commands.every((command) => (command.sequel ?? command).isOver));
     await world.pass(REST_MS);
+    // An agent that was told to leave while it was paused has exited only now.
+    const late = world.hosts.filter(({ isUp }) => !isUp);
+    for (const host of late) host.start();
+    if (late.length > 0) await world.pass(REST_MS);
   }
 
   /** Two sets with one payload get through, a rollback needs no upload, and a new host needs no sender. */
