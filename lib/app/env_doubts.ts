@@ -28,6 +28,8 @@ const BRACED_NAME = /\$\{[A-Za-z_]\w*(?:\}|:?[-+?=])/;
 const BARE_NAME = /\$([A-Za-z_]\w*)/g;
 /** The last line of padded base64. The unused bits of its last digit are zero, which rules out most names. */
 const BASE64_END = /^(?:[\w+/-]{4})*(?:[\w+/-][AQgw]==|[\w+/-]{2}[AEIMQUYcgkosw048]=)$/;
+/** A name such as `API_KEY` can have the length and the last letter of base64, but base64 hardly ever has its form. */
+const USUAL_NAME = /^[A-Z\d]+(?:_[A-Z\d]+)+$/;
 /** OpenSSL wraps base64 after 64 characters, and coreutils after 76. */
 const FULL_BASE64_LINE = /^[\w+/-]{64}$/;
 
@@ -113,7 +115,7 @@ function doubtAboutWrapping(text: string, entry: Entry, before: Entry | undefine
   const isContinued = before.written === ""
     ? line.length >= 24 && !line.includes("_") && isSecretFragment(entry.name, entry.written)
     : FULL_BASE64_LINE.test(end) && !/^[\da-f]+$/i.test(end) && BASE64_END.test(line);
-  if (!isContinued) return undefined;
+  if (!isContinued || USUAL_NAME.test(entry.name)) return undefined;
   return [
     "this looks like the rest of the value above",
     "Join the two lines. If it is an empty variable, write its value as ''",

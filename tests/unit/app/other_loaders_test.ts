@@ -55,6 +55,7 @@ Deno.test("passwords, empty variables and literal values stay valid", () => {
       "A=1\nEMPTY=\nAPI=",
       `A=${"0f".repeat(32)}\nAPI=`,
       `A=${FIRST_LINE}\nVERSION=\nB=${FIRST_LINE}\nAPI=''\nC=${FIRST_LINE}\n\nAPI=`,
+      `A=${FIRST_LINE}\nAPI_KEY=\nB=${FIRST_LINE}\nMAILGUN_KEY=`,
       "A=\nSOME_VERY_LONG_NAME_OF_A=\nB=",
       "A=pa$$word\nB=$2b$12$abc\nC=a$(b\nD=a${\nE=$HOME\nF=a`b\nG=$",
       'A="one\\ntwo"\nB="^\\d+\\.$"\nC=CORP\\nora',
