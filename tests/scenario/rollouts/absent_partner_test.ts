@@ -175,6 +175,7 @@ for (const others of [[], [DATABASE]]) {
       await fleet.world.pass(20_000);
       await fleet.start(w2);
       equal((await fleet.finish(waiting)).exitCode, 0);
+      match(waiting.output, /will do nothing, .*\. That changes if a host returns/);
       await fleet.rollBack();
       deepEqual([w1.payloads.at(-1), w2.payloads], ["v1", ["v1", "v2", "v1", "v2"]]);
     },
