@@ -232,7 +232,7 @@ async function checkCode(
 ): Promise<void> {
   if (elsewhere === undefined || base.version === version) return;
   const sent = await targets.describe({ ...identityOf(elsewhere), holder: "" });
-  const outdated = sent ? outdatedFiles(base.origins, sent, [...namedFiles, ...dropped]) : [];
+  const outdated = outdatedFiles(base.origins, elsewhere, sent?.origins, [...namedFiles, ...dropped]);
   if (outdated.length > 0) throw new Error(missingFilesText(version, outdated));
 }
 

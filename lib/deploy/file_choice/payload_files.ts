@@ -2,9 +2,8 @@
 import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { isFileName } from "../../transfer/file_set.ts";
 import type { Base } from "../file_sets/command_upload.ts";
-import type { Candidate } from "../file_sets/file_rule.ts";
 import { fileFlags, filesText } from "../model/advised_command.ts";
-import { ABSENT, lineageOf, namesIn, type Origins } from "../model/origins.ts";
+import { lineageOf, namesIn, type Origins } from "../model/origins.ts";
 import { belongsTo, type KnownRelease } from "../model/release.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted, wasTarget } from "../rollback/history.ts";
@@ -50,10 +49,17 @@ export function payloadFilesOf(
   const holder = isForAll
     ? hosts.find(([, { runs }]) => runs.some((run) => belongsTo(run, last)))
     : undefined;
-  const missing = unnamedFiles(own.filter((release) => reached(release) > 0), named);
+  // A selected host counts even while it is down, because the command is meant for it too.
+  const { selected = [], foreign = [] } = Object.groupBy(
+    own,
+    (release) =>
+      reached(release) > 0 || release.targets?.some((member) => history.absent.includes(member))
+        ? "selected"
+        : "foreign",
+  );
+  const missing = unnamedFiles(selected, named);
   const names = unnamedFiles(own.filter((release) => reached(release) === hosts.length), named);
   const promoted = missing.filter((name) => !names.includes(name));
-  const foreign = own.filter((release) => reached(release) === 0);
   return {
     missing,
     missingElsewhere: unnamedFiles(foreign, named),
@@ -65,18 +71,21 @@ export function payloadFilesOf(
 /**
  * The base's files that the payload's code has replaced on other hosts. Keeping them would give the old code a new
  * label. If the command sends some of the code, the rest may be those hosts' secrets, so the result is empty.
- * @param sent the set that the other hosts got.
+ * @param sent the origins of the release's set. If no live member knows them, any file that it named may be such code.
  */
-export function outdatedFiles(base: Origins, sent: Candidate, named: readonly string[]): string[] {
-  const code = sent.origins.files.filter(({ name, codeOf }) =>
-    codeOf === sent.version && name !== SIGNATURE_FILE
-  );
-  if (code.some(({ name }) => named.includes(name))) return [];
-  return namesIn(base).filter((name) =>
-    code.some((file) =>
-      file.name === name && file.key !== ABSENT && file.replaces.includes(lineageOf(base, name).key)
-    )
-  ).sort();
+export function outdatedFiles(
+  base: Origins,
+  { version, namedFiles = [] }: KnownRelease,
+  sent: Origins | undefined,
+  named: readonly string[],
+): string[] {
+  const code = (sent?.files.filter(({ codeOf }) => codeOf === version).map(({ name }) => name) ?? namedFiles)
+    .filter((name) => name !== SIGNATURE_FILE);
+  if (code.some((name) => named.includes(name))) return [];
+  const isReplaced = (name: string) =>
+    sent === undefined ||
+    namesIn(sent).includes(name) && lineageOf(sent, name).replaces.includes(lineageOf(base, name).key);
+  return namesIn(base).filter((name) => code.includes(name) && isReplaced(name)).sort();
 }
 
 export function missingFilesText(version: string, missing: readonly string[]): string {

@@ -6,6 +6,7 @@ import { type Candidate, type HostFiles, isGranted } from "../file_sets/file_rul
 import { fileFlags, filesText, rolloutCommandOrPattern, selectionFlags } from "../model/advised_command.ts";
 import { ABSENT, differingFiles, type Grant, isFull, lineageOf, namesIn } from "../model/origins.ts";
 import { isGoodRun } from "../model/release.ts";
+import { renamedArchives } from "../model/renamed_archives.ts";
 import type { Settings } from "../model/request.ts";
 import { quoted, releaseOf, releasesOf, targetsOf } from "../rollback/history.ts";
 import { payloadFilesOf } from "./payload_files.ts";
@@ -32,11 +33,16 @@ export function checkChanges(settings: Settings, targets: TargetFiles, changes: 
   if (settings.namedFiles.length > 0 || !files.some((name) => namesIn(next.origins).includes(name))) {
     const them = files.length === 1 ? "it" : "them";
     const sent = settings.namedFiles.length > 0 ? settings.namedFiles : changedFiles(changes);
-    const keep = ["-keep-files", ...fileFlags([...sent, ...requiredFiles(settings, targets, changes)])];
+    const keep = keepCommand(
+      settings,
+      changes,
+      [...sent, ...requiredFiles(settings, targets, changes)],
+      files,
+    );
     const forApp = files.includes(ENV_FILE) ? `. For 'serf app', send an empty ${ENV_FILE} instead` : "";
     throw new Error(
       `This rollout lacks the ${filesText(files)}, which ${hosts} would lose. ` +
-        `To keep ${them}, run \`${commandWith(settings, keep)}\`. ` +
+        `To keep ${them}, run \`${keep}\`. ` +
         `To remove ${them}, add ${fileFlags(files, []).join(" ")}${forApp}`,
     );
   }
@@ -46,6 +52,25 @@ export function checkChanges(settings: Settings, targets: TargetFiles, changes: 
     } on ${hosts}, but were not sent there. ` +
       promotionAdvice(settings, targets, changes),
   );
+}
+
+/** The user's command with `-keep-files`, or one for each group if the hosts have different copies of a lacking file. */
+function keepCommand(
+  settings: Settings,
+  changes: readonly Change[],
+  sent: readonly string[],
+  lacking: readonly string[],
+): string {
+  const withFiles = changes.filter(({ host }) => host.present);
+  // `-keep-files` would keep an archive that was only renamed, beside its successor.
+  const renamed = withFiles.flatMap((
+    { host, next },
+  ) => [...renamedArchives(host.present!, next.origins).values()]);
+  const own = { ...settings, dropped: [...new Set([...settings.dropped ?? [], ...renamed])] };
+  const keysOf = (name: string) => new Set(withFiles.map(({ host }) => lineageOf(host.present!, name).key));
+  return lacking.some((name) => keysOf(name).difference(new Set([ABSENT])).size > 1)
+    ? groupCommands(own, withFiles, sent)
+    : commandWith(own, ["-keep-files", ...fileFlags(sent)]);
 }
 
 /** Explains that a retained value has only one set. */

@@ -38,6 +38,8 @@ export interface Routes {
   readonly stranded: readonly string[];
   /** The hosts among them that would get files that are not meant for them, with that version. */
   readonly withheld: ReadonlyMap<string, VersionIdentity>;
+  /** The withheld hosts whose present version no other host is leaving, so that nothing speaks against it. */
+  readonly spared: readonly string[];
   /** The release's targets that have lost their records. */
   readonly forgotten: readonly string[];
   /** The version that most hosts will return to, or have already returned to. */
@@ -101,6 +103,7 @@ export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes
     concerned: endsOf(hosts.filter(({ isConcerned }) => isConcerned)),
     stranded: stranded.map(({ member }) => member),
     withheld,
+    spared: sparedHosts(hosts),
     forgotten: forgottenHosts(history, undoneBy(history, mark)),
     main,
     isAgreed: all !== undefined,
@@ -266,6 +269,13 @@ function withoutForeignFiles(
       ? host
       : { ...host, good: undefined, withheld: good };
   });
+}
+
+function sparedHosts(hosts: readonly MarkedHost[]): string[] {
+  const keyOf = (run: PastRun) => identityKey(identityOf(run));
+  const left = new Set(hosts.flatMap(({ withheld, leaving }) => withheld ? [] : Array.from(leaving, keyOf)));
+  return hosts.filter(({ withheld, history }) => withheld && !left.has(keyOf(history.runs.at(-1)!)))
+    .map(({ member }) => member);
 }
 
 /** The version that each host will end up on. */

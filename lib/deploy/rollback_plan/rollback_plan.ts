@@ -67,6 +67,10 @@ export async function planRollback(
   const broken = brokenByRollback(history, mark, routes);
   const isDone = running.size === 0 && !retains && !isAutomatic;
   const advice = isDone && await new RollbackAdvice(leader, settings, facts).afterAutoRollback(mark);
+  // Groups with different files roll back one at a time, and only the last command can tell what stays retained.
+  const isLastGroup = members.outside.every((name) =>
+    history.value?.version !== settings.version && fleet.facts.get(name)!.good?.version === settings.version
+  );
   const wayBack: RollbackPlan = {
     ...await describeRoutes(leader, history, settings, mark, routes.destinations),
     retains,
@@ -77,7 +81,8 @@ export async function planRollback(
     ...routes.stranded.length > 0 && { stranded: routes.stranded },
     ...routes.withheld.size > 0 && { withheld: await withheldTexts(leader, history, routes) },
     ...broken.length > 0 && { broken },
-    ...routes.value === "taken-back" && !retains && !history.hasOtherTargets && { keepsBadValue: true },
+    ...routes.spared.length > 0 && { spared: routes.spared },
+    ...routes.value === "taken-back" && !retains && isLastGroup && { keepsBadValue: true },
   };
   return {
     ...withoutUnanswered(plan, targets),

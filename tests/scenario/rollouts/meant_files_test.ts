@@ -9,6 +9,8 @@ const FIRST = "v1 R app=1 env=e1";
 const GROUPS = "v1 app=1 env=prod @b; v1 app=1 env=stage @a";
 const OWN = `${FIRST}; v1 K env=own @b`;
 const ROTATED = `${FIRST}; v2 R K app=2; v2 K env=own @a`;
+/** A rollback of staging's versions, which production must not get. */
+const SPARED = "v1 app=1 env=stage @a; v2 K app=2 @a; p1 app=p1 env=prod @b; p2 K app=p2 @b; rb v1";
 const ZONES = `${FIRST}; down b; v2 K app=2 @a; v2 K app=2 @b,c; v3 K app=3 @a; v3 R K app=3 @b,c; up b`;
 
 /** The situation, its sequence, and its end on the hosts `a`, `b` and, if the sequence names it, `c`. */
@@ -30,7 +32,7 @@ const ENDS = [
   ["a rollback doesn't retain a host's own secret while another host is down", `${ROTATED}; down b; rb v1 K @a; join c`, "v1(1,own) v2(2,e1), exit 1"],
   ["its advice leaves out the host that is down", `${ROTATED}; down b; rb v1; paste; up b`, "v1(1,own) v2(2,e1), exit 1"],
   ["a second rollback doesn't spread the kept secret", `${ROTATED}; rb v1 K @a; rb v1`, "v1(1,own) v2(2,e1), exit 1"],
-  ["its advice works", `${ROTATED}; rb v1 K @a; rb v1; paste`, "v1(1,own) v1(1,e1), exit 0"],
+  ["its advice rolls back the other host, but cannot replace the value", `${ROTATED}; rb v1 K @a; rb v1; paste`, "v1(1,own) v1(1,e1), exit 1"],
   ["nor does it reach a host that is down, or a new one", `${ROTATED}; rb v1 K @a; down b; rb v1; up b; join c`, "v1(1,own) v2(2,e1) v2(2,e1), exit 1"],
   ["a host that is down follows a rollback after a rotation zone by zone", `${FIRST}; v2 R K app=2; v2 K env=e2 @a; v2 K env=e2 @b; down b; rb v1 K; up b`, "v1(1,e2) v1(1,e2), exit 0"],
   ["a rollback retains a secret that was retained before", `${FIRST}; v2 R K app=2; v2 R K env=e2; down b; rb v1 K; up b`, "v1(1,e2) v1(1,e2), exit 0"],
@@ -83,6 +85,11 @@ const ENDS = [
   ["nor does it with a new secret", `${GROUPS}; v2 K app=2 @a; v2 K env=own @b`, "v2(2,stage) v1(1,prod), exit 1"],
   ["nor if the canary's secret was sent again", `${GROUPS}; v2 app=2 env=stage @a; v2 K env=own @b`, "v2(2,stage) v1(1,prod), exit 1"],
   ["nor after two canaries", `${GROUPS}; v2 K app=2 @a; v3 K app=3 @a; v3 K @b`, "v3(3,stage) v1(1,prod), exit 1"],
+  ["nor while the canary is down", `${FIRST}; v2 K app=2 @b; down b; v2 R K env=e2; up b`, "v1(1,e1) v2(2,e1), exit 1"],
+  ["nor if that canary got two files", `${FIRST}; v2 app=2 env=e2 @b; down b; v2 R K env=e3; up b`, "v1(1,e1) v2(2,e2), exit 1"],
+  ["nor if it is not selected", `${FIRST}; v2 K app=2 @b; down b; v2 K env=e2 @a; up b`, "v1(1,e1) v2(2,e1), exit 1"],
+  ["the code is promoted with -file while the canary is down", `${FIRST}; v2 K app=2 @b; down b; v2 R K app=2; up b`, "v2(2,e1) v2(2,e1), exit 0"],
+  ["a group keeps its secret while the other is down", `${GROUPS}; v2 app=2 env=own @b; down b; v2 K app=2 @a; up b`, "v2(2,stage) v2(2,own), exit 0"],
   ["a group that gets the code keeps its secret", `${FIRST}; v2 app=2 env=own @a; v2 K app=2 @b`, "v2(2,own) v2(2,e1), exit 0"],
   ["a group keeps its files if the payload changed none", `${GROUPS}; v2 app=1 env=stage @a; v2 K @b`, "v2(1,stage) v2(1,prod), exit 0"],
   ["or if it changed only the other group's secret", `${GROUPS}; v2 K env=own @a; v2 K @b`, "v2(1,own) v2(1,prod), exit 0"],
@@ -99,6 +106,10 @@ const ENDS = [
   ["the last zone retains while a host of the first is down", `${FIRST}; down b; v2 K app=2 @a,b; v2 R K app=2 @c; up b`, "v2(2,e1) v2(2,e1) v2(2,e1), exit 0"],
 
   ["a rollback spares production that joined later", "v1 app=1 env=stage @a; v2 K app=2 @a; p2 app=p2 env=prod @b; rb v1", "v1(1,stage) p2(p2,prod), exit 1"],
+  ["production can then keep its files", `${SPARED}; p3 K app=p3 @b`, "v1(1,stage) p3(p3,prod), exit 0"],
+  ["it can still roll back", `${SPARED}; rb @b`, "v1(1,stage) p1(p1,prod), exit 0"],
+  ["it keeps its earlier sets", `${SPARED}; p3 app=p3 env=prod @b; rb p1 @b`, "v1(1,stage) p1(p1,prod), exit 0"],
+  ["repeating the rollback spares it again", `${SPARED}; rb v1`, "v1(1,stage) p2(p2,prod), exit 1"],
   ["it does so even if the version was for all hosts", "v1 app=1 env=e1; join c; p2 app=p2 env=prod @c; v2 K app=2 @a,b; rb v1", "v1(1,e1) v1(1,e1) p2(p2,prod), exit 1"],
   ["a rollback spares production after a failed rollout to all hosts", "p0 app=p0 env=prod @b; v1 app=1 env=stage fail=a; v1 @a; v2 K app=2 @a; p2 K app=p2 @b; rb v1", "v1(1,stage) p2(p2,prod), exit 1"],
   ["a host that is down doesn't follow such a rollback", "v1 app=1 env=stage @a; v2 R app=2 env=e2; down b; rb; up b", "v1(1,stage) v2(2,e2), exit 0"],
@@ -140,6 +151,7 @@ const ENDS = [
   ["an earlier payload doesn't remove a file", "v1 R app=1; v2 R app=2 env=e1; v1", "v2(2,e1) v2(2,e1), exit 1"],
 
   ["an earlier payload doesn't revive a secret", `${FIRST}; v2 R K app=2; v2 R K env=e2; v1`, "v2(2,e2) v2(2,e2), exit 1"],
+  ["the first group's rollback succeeds although the value stays", `${ROTATED}; rb v1 @b`, "v2(2,own) v1(1,e1), exit 0"],
   ["a rotation can be rolled back", `${FIRST}; v2 R K app=2; v2 R K env=e2; rb`, "v2(2,e1) v2(2,e1), exit 0"],
   ["a rebuilt archive doesn't block a rollback", `${FIRST}; v2 R K app=2; v2 R K app=2b; rb v1`, "v1(1,e1) v1(1,e1), exit 0"],
   ["-keep-files never keeps code", `${FIRST}; v2 R K app=2; v2 R app=2b env=e2; rb v1 K`, "v1(1,e2) v1(1,e2), exit 0"],
@@ -180,6 +192,7 @@ const lastQuotedCommand = (text) => /`(serf [^`]*)`$/.exec(text)[1];
 // deno-fmt-ignore
 const REFUSALS = [
   [`${FIRST}; v2 R app=2`, /lacks the file env, which a and b would lose\. To keep it, .*\. To remove it, add -drop=env$/, quotedCommand, "v2(2,e1) v2(2,e1), retained v2"],
+  [`${GROUPS}; v2 app=2`, /lacks the file env, which a and b would lose/, quotedCommand, "v2(2,stage) v2(2,prod), nothing retained"],
   [`${OWN}; v2 K app=2 @b; v2 S R`, /would change the file env on a, but were not sent there/, lastCommand, "v2(2,e1) v2(2,own), retained v1"],
   [`${OWN}; v2 K app=2 @b; v2 S R`, /Only files that all hosts have can be retained/, quotedCommand, "v2(2,new) v2(2,new), retained v2"],
   [`${FIRST}; v3 app=3 env=e2 @a; v2 app=2 env=e3 @a; v2 S R`, /To send your copies of the files app and env to b, run/, lastCommand, "v2(2,e3) v2(2,new), retained v1"],
@@ -197,7 +210,7 @@ const REFUSALS = [
   [`${FIRST}; v2 K app=2 @a fail=a; v2 K env=e2 @a; rb v1 K fail=a; rb`, /would undo a separate update of the file env on a/, lastCommand, "v1(1,e2) v1(1,e1), retained v1"],
   [`${FIRST}; v2 R K app=2 fail=b; v2 K env=own @a; rb`, /To go to v1, run: serf rollback -keep-files -node=a/, lastCommand, "v1(1,own) v1(1,e1), retained v1"],
   ["v1 app=1 env=e1; v2 K app=2; rb; v1 K env=e2; rb v2", /No live member has the files of v2/, lastCommand, "v1(1,e1) v1(1,e1), nothing retained"],
-  [`${FIRST}; v2 R K app=2; v2 K env=own @b; rb v1`, /separate update of the file env on b\./, lastCommand, "v1(1,e1) v1(1,own), retained v2"],
+  ["v1 app=1 env=e1; v2 K app=2; v2 K env=own @b; rb v1", /separate update of the file env on b\./, lastCommand, "v1(1,e1) v1(1,own), nothing retained"],
   [`${FIRST}; v2 R K app=2; v2 K env=own @b; rb v1 K`, /separate update of the file env on b\./, quotedCommand, "v1(1,e1) v1(1,e1), retained v1"],
 ];
 
@@ -298,6 +311,25 @@ Deno.test("An archive may be renamed, but not replaced by an unrelated one", asy
   );
   await paste(player, "rollout -file=app-1.2.tgz deploy v3 && rollback deploy v2");
   deepEqual([...world.host("a").runs.at(-1).files.keys()], ["app-1.3.tgz"]);
+});
+
+Deno.test("The last group's rollback fails if the undone version stays retained, and says how to delete it", async () => {
+  const { player, act } = await play(`${FIRST}; v2 R K app=2; v2 K env=own @b; rb v1`);
+  const [first, last] = lastCommand(act.output.at(-1)).split(" && ");
+  await paste(player, first);
+  const { exitCode, output } = await player.world.run(player.world.hosts[0], last.replace(/^serf |'/g, ""));
+  equal(exitCode, 1, output);
+  equal(await paste(player, quotedCommand(output)), "v1(1,e1) v1(1,own), nothing retained");
+});
+
+Deno.test("The advice for a forgotten file doesn't keep a renamed archive", async () => {
+  const { player } = await play("v0 app=0 env=e1");
+  const { world } = player;
+  const files = { "app-1.2.tgz": "1", "app-1.3.tgz": "2" };
+  await paste(player, "rollout -retain -keep-files -drop=app -file=app-1.2.tgz deploy v1", files);
+  const { output } = await world.run(world.hosts[0], "rollout -retain -file=app-1.3.tgz deploy v2");
+  await paste(player, quotedCommand(output));
+  deepEqual([...world.host("b").runs.at(-1).files.keys()].sort(), ["app-1.3.tgz", "env"]);
 });
 
 Deno.test("The advice of a plain rollback selects only the hosts that it would move", async () => {
