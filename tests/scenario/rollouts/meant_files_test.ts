@@ -315,10 +315,9 @@ Deno.test("An archive may be renamed, but not replaced by an unrelated one", asy
 
 Deno.test("The last group's rollback fails if the undone version stays retained, and says how to delete it", async () => {
   const { player, act } = await play(`${FIRST}; v2 R K app=2; v2 K env=own @b; rb v1`);
-  const [first, last] = lastCommand(act.output.at(-1)).split(" && ");
-  await paste(player, first);
-  const { exitCode, output } = await player.world.run(player.world.hosts[0], last.replace(/^serf |'/g, ""));
-  equal(exitCode, 1, output);
+  const end = await paste(player, lastCommand(act.output.at(-1)), {}, 1);
+  equal(end, "v1(1,e1) v1(1,own), retained v2");
+  const { output } = player.world.commands.at(-1);
   equal(await paste(player, quotedCommand(output)), "v1(1,e1) v1(1,own), nothing retained");
 });
 

@@ -21,21 +21,24 @@ export async function play(sequence: string, hosts = ["a", "b"], prepare = (_pla
 
 /**
  * Runs a suggested command line, in a directory that has these files.
+ * @param lastExitCode the exit code of the line's last command. The others must succeed.
  * @returns the state afterwards.
  */
 export async function paste(
   player: Player,
   line: string,
   files: Record<string, string> = {},
+  lastExitCode = 0,
 ): Promise<string> {
   const { world } = player;
   const [leader] = world.hosts;
   for (const [name, text] of Object.entries(files)) {
     leader.largeFiles.inputs.set(name, new TextEncoder().encode(text));
   }
-  for (const command of line.split(" && ")) {
+  const commands = line.split(" && ");
+  for (const [index, command] of commands.entries()) {
     const { exitCode, output } = await world.run(leader, command.replace(/^serf |'/g, ""));
-    equal(exitCode, 0, `${command}\n${output}`);
+    equal(exitCode, index === commands.length - 1 ? lastExitCode : 0, `${command}\n${output}`);
   }
   return endText(await player.rest(10_000));
 }

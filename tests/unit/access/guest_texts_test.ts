@@ -47,7 +47,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     plan.wayBack.to.payload plan.wayBack.running plan.fallback.version plan.fallback.payload
     plan.wayBack.others.version plan.wayBack.others.files plan.wayBack.others.payload
     plan.wayBack.others.label plan.wayBack.others.members plan.wayBack.stranded plan.wayBack.broken
-    plan.wayBack.withheld.member plan.wayBack.withheld.failure
+    plan.wayBack.withheld.member plan.wayBack.withheld.failure plan.wayBack.spared
     plan.wayBack.present.version plan.wayBack.present.members plan.fallback.others plan.wayBack.advice
     plan.label plan.fallback.label plan.wayBack.changedFiles plan.kept.from plan.kept.names
     plan.retentionObstacle plan.wayBack.valueFault end.valueFault
