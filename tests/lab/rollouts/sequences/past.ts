@@ -217,7 +217,6 @@ export class Past {
     const [scope, lastChange] = [scopeOf(act, order), this.lastChange(act.selected)?.version];
     if (act.runs.length > 0) this.canaries = [];
     if (order.payload === undefined) {
-      const left = leftBy(act);
       const isAway = ({ text }: Version) =>
         [...act.before.values()].some((host) => !host.isUp && host.version?.text === text);
       // If the rollback finished and left a live host on that version, it was about another one.
@@ -226,6 +225,12 @@ export class Past {
         liveHosts(act.after).some(([host, { version }]) =>
           act.selected.includes(host) && version?.text === text
         );
+      // A rollback that names a version clears its mark, even if one host then has to go back further.
+      const wasNamed = ({ text }: Version) => {
+        const last = this.acts.findLast(({ runs }) => runs.some(({ version }) => version.text === text))!;
+        return last.step.kind === "rollback" && last.step.payload !== undefined;
+      };
+      const left = leftBy(act).filter((version) => !(isKept(version) && wasNamed(version)));
       if (lastChange !== undefined && isAway(lastChange) && !isKept(lastChange)) left.push(lastChange);
       this.#takeBack(left, scope);
       this.#setUndone(act.selected, true);
