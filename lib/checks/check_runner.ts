@@ -8,8 +8,6 @@ import type { SearchTurns } from "./search_turns.ts";
 
 /** Maximum check interval while a rollout is observing the service. */
 const SHORT_INTERVAL_MS = 1_000;
-/** How often a check that is waiting for its turn tries again. */
-const TURN_POLL_MS = 20;
 
 /**
  * Every run produces a result within its timeout. At most one probe runs at a time. If a probe cannot be killed, for
@@ -61,6 +59,7 @@ export class CheckRunner {
   }
 
   stop(): void {
+    this.#turns.release(this.#onTurn);
     this.#bodies.close();
     this.#clearRun();
   }
@@ -74,15 +73,19 @@ export class CheckRunner {
   }
 
   #begin(): void {
-    const { clock } = this.#platform;
+    this.#platform.clock.disarm(this.#timer);
     this.#run?.abort();
     this.#run = undefined;
-    if (!this.#turns.tryTake(this.#spec, clock.nowMs())) return clock.arm(this.#timer, TURN_POLL_MS);
+    this.#turns.take(this.#spec, this.#onTurn);
+  }
+
+  readonly #onTurn = (): void => {
+    const { clock } = this.#platform;
     this.#run = new AbortController();
     this.#beganMs = clock.nowMs();
     clock.arm(this.#timer, this.#spec.timeoutMs);
     void this.#probe();
-  }
+  };
 
   async #probe(): Promise<void> {
     while (this.#run !== undefined && !this.#isProbing) {
@@ -94,7 +97,7 @@ export class CheckRunner {
       if (run !== this.#run) continue;
       // The probe has ended, so nothing is left to abort.
       this.#run = undefined;
-      this.#turns.release(this.#spec);
+      this.#turns.release(this.#onTurn);
       this.#end(failure);
     }
   }

@@ -46,7 +46,7 @@ export class ServiceChecks {
   readonly #context: ChecksContext;
   readonly #file: CheckFile | undefined;
   readonly #drains: Drains;
-  readonly #turns = new SearchTurns();
+  readonly #turns: SearchTurns;
   #checks: readonly Check[] = [];
   /** The agent's tags at the last reload. They stay published while their check has no result yet. */
   #tagsAtReload: Tags = new Map();
@@ -82,6 +82,7 @@ export class ServiceChecks {
   private constructor(context: ChecksContext, file: CheckFile | undefined) {
     this.#context = context;
     this.#file = file;
+    this.#turns = new SearchTurns(context.platform.clock);
     this.#drains = new Drains(context.platform.clock, file?.saved ?? {});
   }
 

@@ -30,7 +30,12 @@ async function start(pieces: readonly (string | number)[], interval = "1m") {
     return Promise.resolve({ read, close, write() {} });
   };
   const [spec] = parseChecks([{ tags: { web: "" }, http: "http://127.0.0.1/", interval }], platform.files);
-  const runner = new CheckRunner(spec, platform, new SearchTurns(), (failure) => seen.results.push(failure));
+  const runner = new CheckRunner(
+    spec,
+    platform,
+    new SearchTurns(platform.clock),
+    (failure) => seen.results.push(failure),
+  );
   // No time passes here, so the result cannot wait for the body.
   await runner.runNow();
   await nextTurn();

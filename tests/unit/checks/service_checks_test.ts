@@ -360,3 +360,18 @@ Deno.test("A check with pgrep that hangs doesn't make another one time out", asy
   for (let i = 0; i < 10; i++) equal(await host.after(1_000), "web");
   ok(!host.log.join("").includes("The check 'web' fails"));
 });
+
+Deno.test("Slow checks with pgrep don't starve another one", async () => {
+  const host = new Host();
+  const slow = [1, 2, 3].map((i) => ({
+    tags: { [`s${i}`]: "up" },
+    command: `pgrep ${i} && hang`,
+    interval: "1s",
+  }));
+  for (const { command } of slow) host.hanging.add(command);
+  await host.start({ checks: [...slow, { ...WEB, command: "pgrep web" }] });
+  for (let i = 1; i <= 10; i++) {
+    await pass(host, 1_000);
+    equal(host.runs.filter((command) => command === "pgrep web").length, i);
+  }
+});
