@@ -233,7 +233,10 @@ async function checkCode(
   if (elsewhere === undefined || base.version === version) return;
   const sent = await targets.describe({ ...identityOf(elsewhere), holder: "" });
   const outdated = outdatedFiles(base.origins, elsewhere, sent?.origins, [...namedFiles, ...dropped]);
-  if (outdated.length > 0) throw new Error(missingFilesText(version, outdated));
+  if (outdated.length === 0) return;
+  const away = targets.history.away.filter((member) => elsewhere.targets?.includes(member));
+  const otherwise = sent || away.length === 0 ? "" : `start the agent on ${listNames(away)} first`;
+  throw new Error(missingFilesText(version, outdated, otherwise));
 }
 
 /** A host that may take the base's file may also take the edited one. */
@@ -279,7 +282,7 @@ function goneText(base: Base): string {
 
 /** The possible bases, best first. @throws {Error} if they would all replace the payload's own files. */
 function basesFor(version: string, options: BaseOptions): Base[] {
-  const { expected, candidates, good, own: { missing, ownSet } } = options;
+  const { expected, candidates, good, own: { missing, absent, ownSet } } = options;
   if (expected !== undefined) return [expected];
   const bases = good.length > 0 ? [...candidates, ...good] : [{ version: "", files: "", holder: "" }];
   if (missing.length === 0) return bases;
@@ -288,7 +291,10 @@ function basesFor(version: string, options: BaseOptions): Base[] {
     return bases.filter(hasPayload).map((base) => base.files === ownSet?.files ? ownSet : base);
   }
   if (ownSet !== undefined) return [ownSet];
-  throw new Error(missingFilesText(version, missing));
+  const otherwise = absent.length === 0
+    ? ""
+    : `leave out ${listNames(absent)} (unreachable) with -node or -tag`;
+  throw new Error(missingFilesText(version, missing, otherwise));
 }
 
 /** @throws {Error} unless every target that has a version runs this one. */

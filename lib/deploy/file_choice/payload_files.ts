@@ -6,7 +6,7 @@ import { fileFlags, filesText } from "../model/advised_command.ts";
 import { lineageOf, namesIn, type Origins } from "../model/origins.ts";
 import { belongsTo, type KnownRelease } from "../model/release.ts";
 import { identityOf } from "../model/version_identity.ts";
-import { type DeploymentHistory, quoted, wasTarget } from "../rollback/history.ts";
+import { type DeploymentHistory, quoted, targetsOf, wasTarget } from "../rollback/history.ts";
 
 /** The set of a reused payload. */
 export interface OwnSet extends Base {
@@ -21,6 +21,8 @@ export interface OwnSet extends Base {
 export interface PayloadFiles {
   /** The files that were previously sent to a target with this payload, but that the command does not supply. */
   readonly missing: readonly string[];
+  /** The selected hosts that were sent this payload, and are down. */
+  readonly absent: readonly string[];
   /** Like `missing`, but for releases of this payload that went only to other hosts. */
   readonly missingElsewhere: readonly string[];
   /** The last release of this payload that gave files only to other hosts. */
@@ -50,10 +52,12 @@ export function payloadFilesOf(
     ? hosts.find(([, { runs }]) => runs.some((run) => belongsTo(run, last)))
     : undefined;
   // A selected host counts even while it is down, because the command is meant for it too.
+  const sentTo = targetsOf(own);
+  const absent = history.absent.filter((member) => sentTo.has(member));
   const { selected = [], foreign = [] } = Object.groupBy(
     own,
     (release) =>
-      reached(release) > 0 || release.targets?.some((member) => history.absent.includes(member))
+      reached(release) > 0 || release.targets?.some((member) => absent.includes(member))
         ? "selected"
         : "foreign",
   );
@@ -62,6 +66,7 @@ export function payloadFilesOf(
   const promoted = missing.filter((name) => !names.includes(name));
   return {
     missing,
+    absent,
     missingElsewhere: unnamedFiles(foreign, named),
     elsewhere: foreign.findLast(({ files }) => files),
     ownSet: holder && { ...identityOf(last!), holder: holder[0], release: last!, names, promoted },
@@ -88,10 +93,12 @@ export function outdatedFiles(
   return namesIn(base).filter((name) => code.includes(name) && isReplaced(name)).sort();
 }
 
-export function missingFilesText(version: string, missing: readonly string[]): string {
+/** @param otherwise what to do instead, if the files are secrets of hosts that cannot be asked. */
+export function missingFilesText(version: string, missing: readonly string[], otherwise = ""): string {
   const [payload, files] = [quoted({ version, files: "" }), filesText(missing)];
   const flags = fileFlags(missing).join(" ");
-  return `${payload} was sent with its own ${files}, which -keep-files would take from another version. Add ${flags}`;
+  return `${payload} was sent with its own ${files}, which -keep-files would take from another version. Add ${flags}` +
+    (otherwise && `. If that would spread another host's secret, ${otherwise}`);
 }
 
 export function otherFilesWarning(version: string, missing: readonly string[], base: Base): string {

@@ -33,7 +33,7 @@ export function checkChanges(settings: Settings, targets: TargetFiles, changes: 
   if (settings.namedFiles.length > 0 || !files.some((name) => namesIn(next.origins).includes(name))) {
     const them = files.length === 1 ? "it" : "them";
     const sent = settings.namedFiles.length > 0 ? settings.namedFiles : changedFiles(changes);
-    const keep = keepCommand(
+    const keep = keepAdvice(
       settings,
       changes,
       [...sent, ...requiredFiles(settings, targets, changes)],
@@ -42,7 +42,7 @@ export function checkChanges(settings: Settings, targets: TargetFiles, changes: 
     const forApp = files.includes(ENV_FILE) ? `. For 'serf app', send an empty ${ENV_FILE} instead` : "";
     throw new Error(
       `This rollout lacks the ${filesText(files)}, which ${hosts} would lose. ` +
-        `To keep ${them}, run \`${keep}\`. ` +
+        `To keep ${them}, ${keep}. ` +
         `To remove ${them}, add ${fileFlags(files, []).join(" ")}${forApp}`,
     );
   }
@@ -54,8 +54,8 @@ export function checkChanges(settings: Settings, targets: TargetFiles, changes: 
   );
 }
 
-/** The user's command with `-keep-files`, or one for each group if the hosts have different copies of a lacking file. */
-function keepCommand(
+/** Suggests the user's command with `-keep-files`, or one for each group if the hosts have different copies of a lacking file. */
+function keepAdvice(
   settings: Settings,
   changes: readonly Change[],
   sent: readonly string[],
@@ -68,9 +68,12 @@ function keepCommand(
   ) => [...renamedArchives(host.present!, next.origins).values()]);
   const own = { ...settings, dropped: [...new Set([...settings.dropped ?? [], ...renamed])] };
   const keysOf = (name: string) => new Set(withFiles.map(({ host }) => lineageOf(host.present!, name).key));
-  return lacking.some((name) => keysOf(name).difference(new Set([ABSENT])).size > 1)
-    ? groupCommands(own, withFiles, sent)
-    : commandWith(own, ["-keep-files", ...fileFlags(sent)]);
+  if (lacking.every((name) => keysOf(name).difference(new Set([ABSENT])).size <= 1)) {
+    return `run \`${commandWith(own, ["-keep-files", ...fileFlags(sent)])}\``;
+  }
+  const others = membersOf(changes.filter(({ host }) => !host.present));
+  const rest = others.length === 0 ? "" : `, and then send all files to ${listNames(others)} with -node`;
+  return `run \`${groupCommands(own, withFiles, sent)}\`${rest}`;
 }
 
 /** Explains that a retained value has only one set. */

@@ -193,6 +193,7 @@ const lastQuotedCommand = (text) => /`(serf [^`]*)`$/.exec(text)[1];
 const REFUSALS = [
   [`${FIRST}; v2 R app=2`, /lacks the file env, which a and b would lose\. To keep it, .*\. To remove it, add -drop=env$/, quotedCommand, "v2(2,e1) v2(2,e1), retained v2"],
   [`${GROUPS}; v2 app=2`, /lacks the file env, which a and b would lose/, quotedCommand, "v2(2,stage) v2(2,prod), nothing retained"],
+  [`${GROUPS}; join c; v2 app=2`, /, and then send all files to c with -node\./, quotedCommand, "v2(2,stage) v2(2,prod) none, nothing retained"],
   [`${OWN}; v2 K app=2 @b; v2 S R`, /would change the file env on a, but were not sent there/, lastCommand, "v2(2,e1) v2(2,own), retained v1"],
   [`${OWN}; v2 K app=2 @b; v2 S R`, /Only files that all hosts have can be retained/, quotedCommand, "v2(2,new) v2(2,new), retained v2"],
   [`${FIRST}; v3 app=3 env=e2 @a; v2 app=2 env=e3 @a; v2 S R`, /To send your copies of the files app and env to b, run/, lastCommand, "v2(2,e3) v2(2,new), retained v1"],
@@ -319,6 +320,15 @@ Deno.test("The last group's rollback fails if the undone version stays retained,
   equal(end, "v1(1,e1) v1(1,own), retained v2");
   const { output } = player.world.commands.at(-1);
   equal(await paste(player, quotedCommand(output)), "v1(1,e1) v1(1,own), nothing retained");
+});
+
+Deno.test("A refusal about a payload that only an unreachable host has names that host", async () => {
+  const canary = `${GROUPS}; v2 app=2 env=own @b; down b`;
+  match((await play(`${canary}; v2 K app=2`)).act.output.at(-1), /Add -file=env\. If .* leave out b /);
+  match(
+    (await play(`${canary}; v2 K @a`)).act.output.at(-1),
+    /Add -file=app -file=env\. If .* agent on b first$/,
+  );
 });
 
 Deno.test("The advice for a forgotten file doesn't keep a renamed archive", async () => {
