@@ -38,7 +38,7 @@ export interface Routes {
   readonly stranded: readonly string[];
   /** The hosts among them that would get files that are not meant for them, with that version. */
   readonly withheld: ReadonlyMap<string, VersionIdentity>;
-  /** The withheld hosts whose present version no other host is leaving, so that nothing speaks against it. */
+  /** The withheld hosts whose present payload no other host is leaving, so that nothing speaks against it. */
   readonly spared: readonly string[];
   /** The release's targets that have lost their records. */
   readonly forgotten: readonly string[];
@@ -272,9 +272,10 @@ function withoutForeignFiles(
 }
 
 function sparedHosts(hosts: readonly MarkedHost[]): string[] {
-  const keyOf = (run: PastRun) => identityKey(identityOf(run));
-  const left = new Set(hosts.flatMap(({ withheld, leaving }) => withheld ? [] : Array.from(leaving, keyOf)));
-  return hosts.filter(({ withheld, history }) => withheld && !left.has(keyOf(history.runs.at(-1)!)))
+  const left = new Set(
+    hosts.flatMap(({ withheld, leaving }) => withheld ? [] : Array.from(leaving, ({ version }) => version)),
+  );
+  return hosts.filter(({ withheld, history }) => withheld && !left.has(history.runs.at(-1)!.version))
     .map(({ member }) => member);
 }
 

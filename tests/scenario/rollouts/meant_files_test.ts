@@ -109,6 +109,7 @@ const ENDS = [
   ["production can then keep its files", `${SPARED}; p3 K app=p3 @b`, "v1(1,stage) p3(p3,prod), exit 0"],
   ["it can still roll back", `${SPARED}; rb @b`, "v1(1,stage) p1(p1,prod), exit 0"],
   ["it keeps its earlier sets", `${SPARED}; p3 app=p3 env=prod @b; rb p1 @b`, "v1(1,stage) p1(p1,prod), exit 0"],
+  ["a payload that the others leave is marked bad for production too", `${GROUPS}; v2 app=2 env=own @a; v3 K app=3 @a; v3 K app=3 @b; rb v2; v4 K app=4 @b; rb @b`, "v2(2,own) v4(4,prod), exit 1"],
   ["repeating the rollback spares it again", `${SPARED}; rb v1`, "v1(1,stage) p2(p2,prod), exit 1"],
   ["it does so even if the version was for all hosts", "v1 app=1 env=e1; join c; p2 app=p2 env=prod @c; v2 K app=2 @a,b; rb v1", "v1(1,e1) v1(1,e1) p2(p2,prod), exit 1"],
   ["a rollback spares production after a failed rollout to all hosts", "p0 app=p0 env=prod @b; v1 app=1 env=stage fail=a; v1 @a; v2 K app=2 @a; p2 K app=p2 @b; rb v1", "v1(1,stage) p2(p2,prod), exit 1"],
