@@ -17,3 +17,7 @@ Deno.test("-keep-files may keep the payload's own files from a rollout that no h
 Deno.test("A host that leaves after a long pause is started again before the last rollouts", async () => {
   await assertSeeds(810_120, 1, [], "files");
 });
+
+Deno.test("A rebuilt host that has not joined yet has no files to keep", async () => {
+  await assertSeeds(920_015, 1, [], "files");
+});

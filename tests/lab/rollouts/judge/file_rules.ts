@@ -176,10 +176,12 @@ export class FileRules {
     const successes = world.runs.filter(({ handler, outcome, endMs }) =>
       handler.files && outcome === "ok" && endMs <= run.startMs
     );
-    // A new host has nothing to keep if the command selects only it, or if no other agent is running.
+    // A new host has nothing to keep if the command selects only it, if it has not joined yet, or if no other agent is
+    // running.
     const builtMs = run.host.buildsMs.findLast((ms) => ms <= run.startMs)!;
     const isNewHost = !successes.some(({ host, endMs }) => host === run.host && endMs >= builtMs);
     const isAlone = build.command.values("node").length > 0 ||
+      build.command.startMs - builtMs < GOSSIP_MS ||
       world.hosts.every((host) => host === run.host || !host.up.at(build.command.startMs));
     const hasNoBase = run.files!.size === build.files.size && isAlone && isNewHost;
     expect(
