@@ -450,7 +450,8 @@ trap 'exit 1' HUP INT TERM
 (umask 077 && : >"$work/output")
 chmod 755 "$work"
 export SERF_FAILED_RESTARTS="$work/failed-restarts"
-was_running=$(running_units serf.service 'serf@*.service' 2>/dev/null)
+was_running=
+[ -n "$executable_only" ] || was_running=$(running_units serf.service 'serf@*.service' 2>/dev/null)
 launched=
 install_serf </dev/null
 if [ -n "$executable_only" ]; then explain_missing_service "$@"; else warn_of_old_systemd; fi
