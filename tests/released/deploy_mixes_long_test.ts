@@ -87,7 +87,7 @@ const STILL_RETAINED =
 /** What a new client adds on purpose. Its JSON has every warning, and through a new leader it retains by default. */
 function corrected({ args, code, output }: Result, isLeaderNew: boolean): Result {
   if (typeof output !== "string") {
-    const warns = args.includes("-node=web") || (!isLeaderNew && args.endsWith("v3"));
+    const warns = args.includes("-node=web") || (!isLeaderNew && args.endsWith("bad"));
     return { args, code, output: warns ? { ...output as object, warnings: [STILL_RETAINED] } : output };
   }
   const ending = {
