@@ -389,6 +389,14 @@ testInit("a second agent on a host gets ports of its own, or no files", async (o
   match(await one.run(`${exports}; serf query -first -timeout=5m who`), /name = second/);
 });
 
+testInit("a second agent is restarted with the command that started it", async (one) => {
+  await one.run(`mkdir d && echo '{"rpc_addr": "127.0.0.1:7374"}' >d/rpc.json`);
+  const [, start] = /^Start the agent: (.*)/m.exec(await one.run("serf init -dir=d -access=open"))!;
+  match(start!, /SERF_RPC_ADDR=\S*127\.0\.0\.1:7374/);
+  equal(/restart it: (.*)/.exec(await one.run("serf init -dir=d"))![1], start);
+  equal(/^Restart the agent.*?: (.*)/m.exec(await one.run("serf init -dir=d -access=group"))![1], start);
+});
+
 testInit(
   "a named cluster runs beside another one, and its scripts talk to their own agent",
   async (one, two) => {

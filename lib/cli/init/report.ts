@@ -51,8 +51,13 @@ export class Report {
   }
 
   /** Prints the command that restarts the agent. For a systemd service, JSON output gives the unit name instead. */
-  restart(reason: string, command = this.#places.restartCommand): void {
-    if (!this.isJson || this.#places.user === undefined) this.say(`${reason}: ${command}`);
+  restart(reason: string, rpcAddr: string, command = this.#places.restartCommand): void {
+    const { cluster, user } = this.#places;
+    if (this.isJson && user !== undefined) return;
+    // Handlers inherit the address. Without it, their `serf` commands would act on the agent at the default address.
+    const isFound = user !== undefined || cluster !== DEFAULT_CLUSTER || rpcAddr === DEFAULT_RPC_ADDRESS;
+    const prefix = isFound || this.#isWindows ? "" : `env SERF_RPC_ADDR=${shellWord(rpcAddr) ?? "VALUE"} `;
+    this.say(`${reason}: ${prefix}${command}`);
   }
 
   warn(text: string): void {
@@ -88,7 +93,7 @@ export class Report {
     { bind, rpcAddr }: Pick<AgentConfig, "bind" | "rpcAddr">,
     isFirstHost: boolean,
   ): void {
-    const { cluster, config, keyring, printCommand, user } = this.#places;
+    const { cluster, config, keyring, printCommand, startCommand, user } = this.#places;
     this.say(`Wrote ${config} and ${keyring}. This host is ${address.host}.`);
     if (others !== "") {
       this.say(
@@ -106,16 +111,7 @@ export class Report {
         `This host uses the port ${address.port}. Allow UDP and TCP on this port between the members.`,
       );
     }
-    this.restart("Start the agent", this.#startCommand(rpcAddr));
-  }
-
-  /** Handlers inherit the address. Without it, their `serf` commands would act on the agent at the default address. */
-  #startCommand(rpcAddr: string): string {
-    const { cluster, startCommand, user } = this.#places;
-    const isFound = user !== undefined || cluster !== DEFAULT_CLUSTER || rpcAddr === DEFAULT_RPC_ADDRESS;
-    return isFound || this.#isWindows
-      ? startCommand
-      : `env SERF_RPC_ADDR=${shellWord(rpcAddr) ?? "VALUE"} ${startCommand}`;
+    this.restart("Start the agent", rpcAddr, startCommand);
   }
 
   secret(invitation: Invitation): void {

@@ -241,7 +241,7 @@ class SetUp {
       await this.#files.create(added);
       this.#report.access();
       this.#report.variables(present.rpcAddr, true);
-      this.#report.restart("Restart the agent to apply this change");
+      this.#report.restart("Restart the agent to apply this change", present.rpcAddr);
       if (!invitation?.isRestricted) {
         this.#report.say(
           `Do the same on the other hosts. For new hosts, get a new secret with '${printCommand}' after the restart.`,
@@ -252,7 +252,7 @@ class SetUp {
     this.#report.say(
       `This host has ${invitation === undefined ? "a" : "this"} key in ${source}. Nothing was changed.`,
     );
-    if (!areInUse) this.#report.restart("If the agent is not using the key yet, restart it");
+    if (!areInUse) this.#report.restart("If the agent is not using the key yet, restart it", present.rpcAddr);
     if (invitation === undefined) {
       this.#report.say(`To add more hosts, get the join secret with '${printCommand}'.`);
     }
