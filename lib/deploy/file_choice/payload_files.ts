@@ -3,7 +3,7 @@ import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import { isFileName } from "../../transfer/file_set.ts";
 import type { Base } from "../file_sets/command_upload.ts";
 import { fileFlags, filesText } from "../model/advised_command.ts";
-import { lineageOf, namesIn, type Origins } from "../model/origins.ts";
+import { codeIn, lineageOf, namesIn, type Origins } from "../model/origins.ts";
 import { belongsTo, type KnownRelease } from "../model/release.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted, targetsOf, wasTarget } from "../rollback/history.ts";
@@ -84,8 +84,9 @@ export function outdatedFiles(
   sent: Origins | undefined,
   named: readonly string[],
 ): string[] {
-  const code = (sent?.files.filter(({ codeOf }) => codeOf === version).map(({ name }) => name) ?? namedFiles)
-    .filter((name) => name !== SIGNATURE_FILE);
+  const code = sent === undefined
+    ? namedFiles.filter((name) => name !== SIGNATURE_FILE)
+    : codeIn(sent, version).map(({ name }) => name);
   if (code.some((name) => named.includes(name))) return [];
   const isReplaced = (name: string) =>
     sent === undefined ||

@@ -6,6 +6,7 @@
 import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
 import {
   ABSENT,
+  codeIn,
   differingFiles,
   type Grant,
   isFull,
@@ -226,10 +227,8 @@ export function chooseSet(
 
 /** True if a later set of the same payload has replaced some of a set's code, as a corrected build does. */
 function replacesCode(later: Candidate, earlier: Candidate): boolean {
-  const codeIn = ({ version, origins }: Candidate) =>
-    origins.files.filter(({ name, codeOf }) => codeOf === version && name !== SIGNATURE_FILE);
-  const code = codeIn(earlier);
-  return codeIn(later).some(({ codeAt, updatedAt = 0 }) =>
+  const code = codeIn(earlier.origins, earlier.version);
+  return codeIn(later.origins, later.version).some(({ codeAt, updatedAt = 0 }) =>
     code.some((file) => file.codeAt === codeAt) && code.every((file) => (file.updatedAt ?? 0) < updatedAt)
   );
 }

@@ -96,12 +96,17 @@ export function lineageOf({ files }: Origins, name: string): Lineage {
   return files.find((file) => file.name === name) ?? { name, key: ABSENT, codeAt: 0, replaces: [] };
 }
 
+/** The files that came with a payload. Its signature doesn't count. */
+export function codeIn({ files }: Origins, payload: string | undefined): Lineage[] {
+  return files.filter(({ name, codeOf }) => codeOf === payload && name !== SIGNATURE_FILE);
+}
+
 /**
  * If a payload changed only one file, that file is certainly its code. Among several, any one may be a secret that was
  * sent along with the code.
  */
-export function isOnlyCode({ files }: Origins, name: string, payload: string | undefined): boolean {
-  const code = files.filter((file) => file.codeOf === payload && file.name !== SIGNATURE_FILE);
+export function isOnlyCode(origins: Origins, name: string, payload: string | undefined): boolean {
+  const code = codeIn(origins, payload);
   return code.length === 1 && code[0]!.name === name;
 }
 
