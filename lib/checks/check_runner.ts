@@ -59,7 +59,7 @@ export class CheckRunner {
   }
 
   stop(): void {
-    this.#turns.release(this.#onTurn);
+    this.#turns.remove(this.#onTurn);
     this.#bodies.close();
     this.#clearRun();
   }

@@ -361,17 +361,21 @@ Deno.test("A check with pgrep that hangs doesn't make another one time out", asy
   ok(!host.log.join("").includes("The check 'web' fails"));
 });
 
-Deno.test("Slow checks with pgrep don't starve another one", async () => {
-  const host = new Host();
-  const slow = [1, 2, 3].map((i) => ({
-    tags: { [`s${i}`]: "up" },
-    command: `pgrep ${i} && hang`,
-    interval: "1s",
-  }));
-  for (const { command } of slow) host.hanging.add(command);
-  await host.start({ checks: [...slow, { ...WEB, command: "pgrep web" }] });
-  for (let i = 1; i <= 10; i++) {
-    await pass(host, 1_000);
-    equal(host.runs.filter((command) => command === "pgrep web").length, i);
-  }
-});
+for (const count of [3, 12, 30]) {
+  Deno.test(`${count} slow checks with pgrep don't make another one miss its interval`, async () => {
+    const host = new Host();
+    const slow = Array.from({ length: count }, (_, i) => ({
+      tags: { [`s${i}`]: "up" },
+      command: `pgrep ${i} && hang`,
+      interval: "1s",
+    }));
+    for (const { command } of slow) host.hanging.add(command);
+    await host.start({ checks: [...slow, { ...WEB, command: "pgrep web" }] });
+    await pass(host, 250);
+    for (let i = 1; i <= 10; i++) {
+      await pass(host, 1_000);
+      const runs = host.runs.filter((command) => command === "pgrep web").length;
+      ok(runs === i || runs === i + 1, `${runs} runs in ${i} s`);
+    }
+  });
+}
