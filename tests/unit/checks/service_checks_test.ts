@@ -361,7 +361,8 @@ Deno.test("A check with pgrep that hangs doesn't make another one time out", asy
   ok(!host.log.join("").includes("The check 'web' fails"));
 });
 
-for (const count of [3, 12, 30]) {
+// The first turn starts before the other checks are known, so it lasts 250 ms even if there are many.
+for (const [count, firstDelayMs] of [[3, 0], [12, 250], [30, 250]]) {
   Deno.test(`${count} slow checks with pgrep don't make another one miss its interval`, async () => {
     const host = new Host();
     const slow = Array.from({ length: count }, (_, i) => ({
@@ -371,11 +372,10 @@ for (const count of [3, 12, 30]) {
     }));
     for (const { command } of slow) host.hanging.add(command);
     await host.start({ checks: [...slow, { ...WEB, command: "pgrep web" }] });
-    await pass(host, 250);
+    await pass(host, firstDelayMs);
     for (let i = 1; i <= 10; i++) {
       await pass(host, 1_000);
-      const runs = host.runs.filter((command) => command === "pgrep web").length;
-      ok(runs === i || runs === i + 1, `${runs} runs in ${i} s`);
+      equal(host.runs.filter((command) => command === "pgrep web").length, i);
     }
   });
 }
