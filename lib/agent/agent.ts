@@ -2,7 +2,7 @@
  * The Agent class, which connects Serf to real sockets, a log and files. Methods that wait for the cluster return
  * promises.
  */
-import { withoutSecret } from "../base/misplaced_secret.ts";
+import { withoutSecret } from "../access/misplaced_secret.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { errorText } from "../base/error_text.ts";
 import { JoinError } from "../base/errors.ts";

@@ -1,7 +1,7 @@
 /** Reads and writes the JSON files that store an agent's tags and keys. */
 import { errorText } from "../base/error_text.ts";
 import { GoJsonError } from "../base/go_json.ts";
-import { syntaxAdvice } from "../base/json_fault.ts";
+import { syntaxAdvice } from "./json_fault.ts";
 import type { Files } from "../platform/platform.ts";
 import { StorageError } from "../base/errors.ts";
 

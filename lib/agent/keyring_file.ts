@@ -8,7 +8,7 @@ import { isKeyLength, KEY_SIZE_TEXT } from "../memberlist/network/keyring.ts";
 import type { Files } from "../platform/platform.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import { decodeWholeText, failUnmarshal } from "../base/go_json.ts";
-import { adviceOnForm } from "../base/json_advice.ts";
+import { adviceOnForm } from "./json_advice.ts";
 import { readJsonFile, writeJsonFile } from "./json_file.ts";
 
 const FORM = '["KEY"]';

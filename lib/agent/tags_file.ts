@@ -9,7 +9,7 @@ import { TAGS_TOO_LONG_TEXT } from "../serf/options.ts";
 import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import { encodeTags } from "../serf/members/tags.ts";
 import { decodeWholeText, failUnmarshal } from "../base/go_json.ts";
-import { adviceOnForm } from "../base/json_advice.ts";
+import { adviceOnForm } from "./json_advice.ts";
 import { findForeignEncoding } from "./config/foreign_encoding.ts";
 import { readJsonFile, writeJsonFile } from "./json_file.ts";
 

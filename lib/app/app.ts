@@ -2,7 +2,7 @@
  * Describes an application installed with `serf app`, and derives the names of its user account, systemd units and
  * files. See apps.md.
  */
-import { SCRIPTS_PARENT, STATE_PARENT } from "../base/app_places.ts";
+import { SCRIPTS_PARENT, STATE_PARENT } from "../app_contract/directories.ts";
 import { printableLine } from "../base/printable.ts";
 
 /** An error that the user can correct. Its message is one line. */

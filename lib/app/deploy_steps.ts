@@ -11,7 +11,7 @@ import { errorText } from "../base/error_text.ts";
 import { MOUNT_TABLE_PATH, mountPointsIn } from "../base/mount_table.ts";
 import { looksLikeFlag, shellWord } from "../base/shell_command.ts";
 import { AppError, type Process } from "./app.ts";
-import { ENV_FILE } from "../base/app_file_names.ts";
+import { ENV_FILE } from "../app_contract/file_names.ts";
 import { REACH_FUNCTION } from "./listeners.ts";
 import { DEPLOYMENT, type Deployment } from "./sent_files.ts";
 import { outputOf, quote } from "./shell.ts";

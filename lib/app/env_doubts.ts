@@ -2,7 +2,7 @@
  * Finds the lines of `.env` that were probably written for a shell or another loader, and would give the application
  * another value than their author expects. No message quotes a line, which may contain a secret.
  */
-import { ENV_FILE } from "../base/app_file_names.ts";
+import { ENV_FILE } from "../app_contract/file_names.ts";
 import { entriesOf, type Entry, LITERAL_COMMENT, REFERENCE } from "./env_file.ts";
 import { lineAt, lineError } from "./saved_text.ts";
 

@@ -3,7 +3,7 @@
  * dotenv silently skips malformed lines and truncates values at `#`.
  */
 import { parse } from "npm:dotenv@18.0.10";
-import { ENV_FILE } from "../base/app_file_names.ts";
+import { ENV_FILE } from "../app_contract/file_names.ts";
 import { decodeSavedText, lineError, TEXT_BYTES_MAX } from "./saved_text.ts";
 
 const SPACE_OR_COMMENT = /\s+|#[^\n]*/y;

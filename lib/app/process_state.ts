@@ -1,7 +1,7 @@
 /** Determines the state of an application process that runs under systemd. Does not require D-Bus. */
 import { attempt } from "../base/attempt.ts";
 import { parseJson } from "../base/json.ts";
-import { encodeProcessLine, type ProcessFacts } from "../base/process_line.ts";
+import { encodeProcessLine, type ProcessFacts } from "../app_contract/process_line.ts";
 import { described, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Platform } from "../platform/platform.ts";
 import { bootLink, RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";

@@ -1,4 +1,5 @@
 /** Decodes small text files, allowing for the byte order marks and line endings that different editors write. */
+import { decodeFileText } from "../base/file_text.ts";
 import { AppError } from "./app.ts";
 
 /** Linux's size limit for a single argument or environment variable. */
@@ -12,9 +13,7 @@ export function checkTextSize(file: string, bytes: number): void {
 
 /** @returns the text with LF line endings and no byte order mark. @throws {AppError} */
 export function decodeSavedText(file: string, bytes: Uint8Array): string {
-  // Windows PowerShell writes UTF-16.
-  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8";
-  const text = new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n");
+  const text = decodeFileText(bytes).replace(/\r\n?/g, "\n");
   const faultAt = text.search(/[\0\ufffd]/);
   if (faultAt >= 0) throw lineError(file, text, faultAt, "not valid text. Save the file as UTF-8");
   return text;

@@ -1,7 +1,7 @@
 /** Generates an application's shell scripts, which are run by the agent and by the application's systemd units. */
-import { restartNotice } from "../base/restart_notice.ts";
-import { TAKEN_PORT_TEXT } from "../base/taken_port.ts";
-import { NOT_RUNNING_TEXT, SHORT_UPTIME_TEXT, UPTIME_S_MIN } from "../base/worker_start.ts";
+import { restartNotice } from "../app_contract/restart_notice.ts";
+import { TAKEN_PORT_TEXT } from "../app_contract/taken_port.ts";
+import { NOT_RUNNING_TEXT, SHORT_UPTIME_TEXT, UPTIME_S_MIN } from "../app_contract/worker_start.ts";
 import {
   type App,
   killedLink,

@@ -4,7 +4,7 @@
 import { createHash } from "node:crypto";
 import { encodeBase64 } from "../base/base64.ts";
 import { described, FLAG, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
-import { ENV_FILE, SIGNATURE_FILE } from "../base/app_file_names.ts";
+import { ENV_FILE, SIGNATURE_FILE } from "../app_contract/file_names.ts";
 import { AppError } from "./app.ts";
 import { checkTextSize } from "./saved_text.ts";
 

@@ -1,7 +1,7 @@
 /** Serializes and parses the environment variables that are stored with each application version. */
 import { attempt } from "../base/attempt.ts";
 import { AppError } from "./app.ts";
-import { ENV_FILE } from "../base/app_file_names.ts";
+import { ENV_FILE } from "../app_contract/file_names.ts";
 import { doubtsAbout, newDoubts } from "./env_doubts.ts";
 import { entriesOf, LITERAL_COMMENT, LITERAL_MARK } from "./env_file.ts";
 import { checkTextSize, decodeSavedText } from "./saved_text.ts";

@@ -1,5 +1,5 @@
 /** Turns a version's Procfile and `.env` into the scripts that run its commands. */
-import { ENV_FILE } from "../base/app_file_names.ts";
+import { ENV_FILE } from "../app_contract/file_names.ts";
 import { attempt } from "../base/attempt.ts";
 import { AppError } from "./app.ts";
 import { type Doubt, doubtsAbout, newDoubts, notesOnEnvFile, refusalOf } from "./env_doubts.ts";

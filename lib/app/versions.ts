@@ -18,7 +18,7 @@
  * version's hash is derived partly from secrets.
  */
 import { basename } from "node:path";
-import { RESCUED_DIRECTORY } from "../base/app_places.ts";
+import { RESCUED_DIRECTORY } from "../app_contract/directories.ts";
 import { attempt } from "../base/attempt.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, readStored, TEXT } from "../base/schema.ts";
 import type { Files } from "../platform/platform.ts";

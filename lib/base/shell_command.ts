@@ -5,6 +5,7 @@
  * The commands are safe to include in messages as is, because they never contain line breaks, invisible characters or
  * backticks.
  */
+import { DASH } from "./dashes.ts";
 import { unicodePattern } from "./unicode_pattern.ts";
 import { printableLine } from "./printable.ts";
 
@@ -23,8 +24,7 @@ const UNQUOTABLE = unicodePattern(String.raw`['"\x60\\&|<>^%\u2018-\u201f]| {2}|
  * and this program reads its arguments as UTF-8. The command would then act on another member or file.
  */
 const UNWRITABLE = unicodePattern(String.raw`\0|\n$|\p{Cs}`);
-/** Matches a word that begins with any kind of dash. */
-const LEADING_DASH = unicodePattern(String.raw`^[\p{Pd}\u2212]`);
+const LEADING_DASH = new RegExp(`^${DASH}`);
 
 /**
  * Returns a command for a POSIX shell, such as `serf force-leave 'web 1'`. If the operand cannot be passed as an
@@ -48,7 +48,7 @@ export function lineEndsCommand(path: string, os: string): string {
 
 /** True if this program would take the word for a flag, unless `--` comes before it. */
 export function looksLikeFlag(word: string): boolean {
-  return LEADING_DASH().test(word);
+  return LEADING_DASH.test(word);
 }
 
 /** Quotes text if necessary. @returns undefined if it cannot be passed as an argument. */

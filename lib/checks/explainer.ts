@@ -5,7 +5,7 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { formatGoDuration } from "../base/go_duration.ts";
-import { decodeProcessLine, PROCESS_LINE_START } from "../base/process_line.ts";
+import { decodeProcessLine, PROCESS_LINE_START } from "../app_contract/process_line.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { Explanation } from "../report/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";

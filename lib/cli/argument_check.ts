@@ -5,7 +5,8 @@
  * If a mistake would do harm, the command fails. Other mistakes cause only a warning, so that existing scripts and
  * service files keep working. Messages never quote an argument that might be a secret.
  */
-import { HIDDEN } from "../base/misplaced_secret.ts";
+import { HIDDEN } from "../access/misplaced_secret.ts";
+import { DASH } from "../base/dashes.ts";
 import { printableLine } from "../base/printable.ts";
 import { unicodePattern } from "../base/unicode_pattern.ts";
 import type { Files } from "../platform/platform.ts";
@@ -18,7 +19,7 @@ import { hasKey, hideKeys } from "./hidden_key.ts";
  * the shell doesn't treat as separators.
  */
 const INNER_FLAG = unicodePattern(
-  String.raw`[\s\p{Z}\p{C}][-\u2010-\u2015\u2212]+([a-z-]+)(?=$|[^\w/.])`,
+  String.raw`[\s\p{Z}\p{C}]${DASH}+([a-z-]+)(?=$|[^\w/.])`,
   "g",
 );
 

@@ -4,6 +4,7 @@
  * accepts flags after the first positional argument.
  */
 import { assert } from "../base/assert.ts";
+import { OTHER_DASHES } from "../base/dashes.ts";
 import { OptionError } from "../base/errors.ts";
 import { parseGoDurationNs } from "../base/go_duration.ts";
 import { goQuote } from "../base/go_text.ts";
@@ -142,8 +143,7 @@ export class ParsedFlags {
   }
 }
 
-/** Dashes that text editors and web pages write in place of a hyphen. */
-const OTHER_DASHES = /^[\u2010-\u2015\u2212]+/;
+const LEADING_DASHES = new RegExp(`^[${OTHER_DASHES}]+`);
 
 /**
  * Parses the flags in `args`.
@@ -171,7 +171,7 @@ export function parseFlags(
 
 /** Looks up the flag in an argument such as `-name`, `--name=x` or `\u2013name`. Undefined if there is no match. */
 export function flagNamed(specs: readonly FlagSpec[], arg: string): FlagSpec | undefined {
-  const name = /^--?([^=-][^=]*)/.exec(arg.replace(OTHER_DASHES, "-"))?.[1];
+  const name = /^--?([^=-][^=]*)/.exec(arg.replace(LEADING_DASHES, "-"))?.[1];
   return specs.find((each) => each.name === name);
 }
 
@@ -216,7 +216,7 @@ class FlagReader {
         return [...rest, ...this.#args.slice(this.#index)];
       }
       if (flagNamed(this.#specs, arg) === undefined) rest.push(arg);
-      else this.#readFlag(arg.replace(OTHER_DASHES, "-"));
+      else this.#readFlag(arg.replace(LEADING_DASHES, "-"));
     }
     return rest;
   }

@@ -1,5 +1,5 @@
 /** Detects encryption keys in text and redacts them, so that they do not appear in messages. */
-import { HIDDEN } from "../base/misplaced_secret.ts";
+import { HIDDEN } from "../access/misplaced_secret.ts";
 
 /** Matches a whole or partial base64 encryption key. Nearly every key contains a capital letter, and few paths do. */
 const KEY = /(?=[a-z0-9+/]*[A-Z])[A-Za-z0-9+/]{22,}=*/g;

@@ -3,6 +3,7 @@
  * `CommandSpec.refusals`. Where the literal reading can be meant, `--` before the argument allows it.
  */
 import { attempt } from "../base/attempt.ts";
+import { DASH } from "../base/dashes.ts";
 import type { Files } from "../platform/platform.ts";
 import { separateBoolean } from "./argument_check.ts";
 import type { ParsedFlags } from "./flags.ts";
@@ -19,7 +20,7 @@ const INNER_ENCRYPT =
 /** Security flags that are unlikely to belong to another program. */
 const INNER_PROTECTION = /\s--?(keyring-file|token-dir)[=\s]/;
 /** A filter of `serf query`. Not `-tag=v1.2`, which may be meant for a handler. */
-const FILTER = String.raw`[-\u2010-\u2015\u2212]{1,2}(?:(tag)(?:=| +)[^=\s]+=|(node)(?:=| +))\S*\s*`;
+const FILTER = String.raw`${DASH}{1,2}(?:(tag)(?:=| +)[^=\s]+=|(node)(?:=| +))\S*\s*`;
 const ONLY_FILTERS = new RegExp(`^${FILTER}(?:(?<=\\s)${FILTER})*$`);
 const FIRST_FILTER = new RegExp(`^${FILTER}`);
 

@@ -10,7 +10,7 @@ import {
   tokenDirectory,
   type TokenHost,
 } from "../access/token_files.ts";
-import { looksLikeToken } from "../base/misplaced_secret.ts";
+import { looksLikeToken } from "../access/misplaced_secret.ts";
 import { sleep } from "../support/timing.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";

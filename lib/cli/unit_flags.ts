@@ -4,7 +4,7 @@ import { readConfigPaths } from "../agent/config/config_file.ts";
 import { type ConfigLayer, mergeLayers } from "../agent/config/config_layer.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
-import { looksLikeToken } from "../base/misplaced_secret.ts";
+import { looksLikeToken } from "../access/misplaced_secret.ts";
 import { agentArguments, UnclearUnit } from "../daemon/validate/unit_command.ts";
 import type { Files, Platform } from "../platform/platform.ts";
 import { harmfulMistake } from "./argument_check.ts";

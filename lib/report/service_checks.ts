@@ -1,5 +1,5 @@
 /** The health check section of an agent's report. See checks.md. */
-import { PROCESS_STATES } from "../base/process_line.ts";
+import { PROCESS_STATES } from "../app_contract/process_line.ts";
 import { described, FLAG, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { COPY_STATES } from "../base/service_copy.ts";
 import { durationText } from "../base/human_text.ts";

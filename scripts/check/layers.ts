@@ -12,7 +12,7 @@
 import { ROOT } from "../support/root.ts";
 
 /** The layers of the gossip engine, from the lowest to the highest. */
-const ENGINE = ["base", "wire", "report", "coordinate", "memberlist", "serf"];
+const ENGINE = ["base", "wire", "app_contract", "report", "coordinate", "memberlist", "serf"];
 /** These layers use no promises, and reach the operating system only through ports. */
 const SYNCHRONOUS = [...ENGINE, "sim", "doctor", "history"];
 /** The agent, and the layers of its parts. */
@@ -33,8 +33,9 @@ const AGENT = [
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
   wire: ["base"],
-  report: ["base"],
-  doctor: ["base", "report"],
+  app_contract: ["base"],
+  report: ["base", "app_contract"],
+  doctor: ["base", "app_contract", "report"],
   history: ["base", "report", "doctor"],
   coordinate: ["base", "wire"],
   memberlist: ["base", "wire", "report"],
@@ -56,7 +57,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   library: [...ENGINE, ...AGENT.filter((layer) => layer !== "deploy"), "rpc"],
   testing: [...SYNCHRONOUS, ...AGENT, "library"],
   daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
-  app: ["base", "access", "support"],
+  app: ["base", "app_contract", "access", "support"],
   cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon", "app"],
   ui: ["base", "report", "doctor", "history", "transfer", "deploy", "http"],
 };

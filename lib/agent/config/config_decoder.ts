@@ -6,7 +6,7 @@ import type { OptionField } from "./agent_options.ts";
 import { ConfigError } from "../../support/config_error.ts";
 import { type ConfigLayer, type ConfigValue, OPTION_ENTRIES } from "./config_layer.ts";
 import { errorText } from "../../base/error_text.ts";
-import { goKindName, goTypeName, goValueText } from "../../base/go_format.ts";
+import { goKindName, goTypeName, goValueText } from "./go_format.ts";
 import { decodeFirstValue, isObject, type JsonObject } from "../../base/go_json.ts";
 
 /** Describes the expected value for each option type. Used in error messages. */

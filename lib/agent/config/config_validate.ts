@@ -6,7 +6,7 @@
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE } from "../../access/clusters.ts";
 import type { AddressFamily } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
-import { findSecretAddress, looksLikeKey, withoutSecret } from "../../base/misplaced_secret.ts";
+import { findSecretAddress, looksLikeKey, withoutSecret } from "../../access/misplaced_secret.ts";
 import type { LogLevel } from "../../base/ports.ts";
 import { type ProfileName, PROFILES } from "../../memberlist/options.ts";
 import type { Platform } from "../../platform/platform.ts";

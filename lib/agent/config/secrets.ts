@@ -1,6 +1,6 @@
 /** Loads the configured secrets, and detects world-readable files that contain secrets. */
 import { attempt } from "../../base/attempt.ts";
-import { looksLikeKey, looksLikeToken } from "../../base/misplaced_secret.ts";
+import { looksLikeKey, looksLikeToken } from "../../access/misplaced_secret.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import type { Files, Platform } from "../../platform/platform.ts";
 import { AccessTokens } from "../../access/access_tokens.ts";

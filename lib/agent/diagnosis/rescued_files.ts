@@ -1,5 +1,5 @@
 /** Finds the directories in which `serf app` has kept files from deleted versions. */
-import { RESCUED_DIRECTORY, SCRIPTS_PARENT, STATE_PARENT } from "../../base/app_places.ts";
+import { RESCUED_DIRECTORY, SCRIPTS_PARENT, STATE_PARENT } from "../../app_contract/directories.ts";
 import { attempt } from "../../base/attempt.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { Files } from "../../platform/platform.ts";

@@ -2,7 +2,7 @@
 import { editEnvFile, type VariableChanges } from "../../app/variables.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
-import { ENV_FILE, SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { ENV_FILE, SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
 import type { Outcome } from "../../deploy/model/outcome.ts";

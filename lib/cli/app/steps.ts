@@ -12,7 +12,7 @@ import { Versions } from "../../app/versions.ts";
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { printableLine } from "../../base/printable.ts";
-import { serviceInNotice } from "../../base/restart_notice.ts";
+import { serviceInNotice } from "../../app_contract/restart_notice.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { type CommandContext, CommandFailure, UsageFailure } from "../command.ts";
 import { runLogsStep } from "./logs_step.ts";

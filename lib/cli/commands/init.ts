@@ -2,7 +2,7 @@
 import type { ConfigLayer } from "../../agent/config/config_layer.ts";
 import type { Invitation } from "../../agent/invitation.ts";
 import { errorText } from "../../base/error_text.ts";
-import { HIDDEN } from "../../base/misplaced_secret.ts";
+import { HIDDEN } from "../../access/misplaced_secret.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";

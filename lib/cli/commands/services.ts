@@ -2,7 +2,7 @@
 import { joinHostPort } from "../../base/address.ts";
 import { printableLine } from "../../base/printable.ts";
 import { DEFAULT_WEIGHT } from "../../base/service_copy.ts";
-import { isShortUptime, SHORT_UPTIME_TEXT } from "../../base/worker_start.ts";
+import { isShortUptime, SHORT_UPTIME_TEXT } from "../../app_contract/worker_start.ts";
 import { failedRunsText, partOf, stateOf, textOf } from "../../report/service_state.ts";
 import type { FailedRuns, ListedCopy, Services } from "../../report/services.ts";
 import { listNames } from "../../base/human_text.ts";

@@ -1,6 +1,6 @@
 /** Notices a gzip or tar stream that stops early. Nothing else shows that the program which wrote to a pipe has died. */
 import type { Gunzip } from "node:zlib";
-import { TarEnd } from "../../base/tar_end.ts";
+import { TarEnd } from "./tar_end.ts";
 
 const GZIP_MAGIC = [0x1f, 0x8b, 0x08];
 

@@ -1,4 +1,5 @@
 /** Rejects deployment arguments that look like mistakes, such as an empty shell variable or a mistyped flag. */
+import { DASH } from "../../base/dashes.ts";
 import { decodeText } from "../../wire/text.ts";
 import { CommandFailure } from "../command.ts";
 import type { ParsedFlags } from "../flags.ts";
@@ -6,7 +7,7 @@ import { printable } from "../output.ts";
 import { EMPTY_ALTERNATIVE } from "../value_checks.ts";
 
 /** Also matches typographic dashes pasted from a web page. Does not match negative numbers. */
-const LIKE_A_FLAG = /^[-\u2010-\u2015\u2212]{1,3}[a-z]\S*$/i;
+const LIKE_A_FLAG = new RegExp(String.raw`^${DASH}{1,3}[a-z]\S*$`, "i");
 
 export function checkPayload(flags: ParsedFlags, payload: Uint8Array, retains: boolean): void {
   const word = flags.hasDoubleDash ? undefined : flags.rest.find((arg) => LIKE_A_FLAG.test(arg));

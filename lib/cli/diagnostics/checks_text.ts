@@ -1,6 +1,6 @@
 /** Formats an agent's health checks and drain status for `serf status`. */
 import { printableLine } from "../../base/printable.ts";
-import { isShortUptime, startingText } from "../../base/worker_start.ts";
+import { isShortUptime, startingText } from "../../app_contract/worker_start.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { type CheckStatus, drainTexts, flapText, HOLD_TEXT } from "../../report/service_checks.ts";
 import { durationText } from "../../base/human_text.ts";

@@ -1,7 +1,7 @@
 /** Checks a single config file for invalid JSON, unknown keys and values of the wrong type. */
 import { errorText } from "../../base/error_text.ts";
 import { GoJsonError } from "../../base/go_json.ts";
-import { describeSyntaxFault } from "../../base/json_fault.ts";
+import { describeSyntaxFault } from "../../agent/json_fault.ts";
 import { nearestWord } from "../../base/spelling.ts";
 import { adviceOnType } from "./advice.ts";
 import { type OptionField, WITHOUT_EFFECT } from "../../agent/config/agent_options.ts";

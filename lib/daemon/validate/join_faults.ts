@@ -1,6 +1,6 @@
 /** Detects join addresses that cannot be valid, such as `10.0.5`. */
 import { errorText } from "../../base/error_text.ts";
-import { withoutSecret } from "../../base/misplaced_secret.ts";
+import { withoutSecret } from "../../access/misplaced_secret.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { resolveJoinAddress } from "../../agent/resolver.ts";
 import { adviceOn } from "./advice.ts";

@@ -1,5 +1,5 @@
 /** Explains why `-keep-files` was refused, and how to continue. See file_rule.ts for the rule itself. */
-import { ENV_FILE } from "../../base/app_file_names.ts";
+import { ENV_FILE } from "../../app_contract/file_names.ts";
 import { listNames } from "../../base/human_text.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
 import type { Base } from "../file_sets/command_upload.ts";

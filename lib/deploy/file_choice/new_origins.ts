@@ -1,5 +1,5 @@
 /** Records in a set's origins what a rollout changes, and for which hosts it is meant. */
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import type { Candidate, HostFiles } from "../file_sets/file_rule.ts";
 import type { Selection } from "../model/advised_command.ts";
 import {

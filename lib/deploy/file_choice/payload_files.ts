@@ -1,5 +1,5 @@
 /** Stops `-keep-files` from mixing versions, such as redeploying v1 with the archive that was sent for v2. */
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import { isFileName } from "../../transfer/file_set.ts";
 import type { Base } from "../file_sets/command_upload.ts";
 import { fileFlags, filesText } from "../model/advised_command.ts";

@@ -1,5 +1,5 @@
 /** Refuses a rollout whose files are not meant for a host, and says how to continue. See also kept_files_refusal.ts. */
-import { ENV_FILE, SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { ENV_FILE, SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import { listNames } from "../../base/human_text.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { type Candidate, type HostFiles, isGranted } from "../file_sets/file_rule.ts";

@@ -3,7 +3,7 @@
  * before a run. A leader applies it to the live hosts too, so that it can refuse before any of them has changed. See
  * file-rules.md.
  */
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import {
   ABSENT,
   codeIn,

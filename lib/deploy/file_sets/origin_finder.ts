@@ -1,5 +1,5 @@
 /** Completes hosts and sets with their origins. If a set was stored without any, they are derived from its releases. */
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import type { Revision } from "../../retained/revision.ts";
 import { contentOf, type FileList } from "../../transfer/file_list.ts";
 import {

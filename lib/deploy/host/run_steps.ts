@@ -4,7 +4,7 @@
  * up on a missed deployment.
  */
 import { formatGoDuration } from "../../base/go_duration.ts";
-import { isNormalStart, startingText } from "../../base/worker_start.ts";
+import { isNormalStart, startingText } from "../../app_contract/worker_start.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { UNVERIFIED_TEXT } from "../../handlers/prepare_failure.ts";
 import type { UserEvent } from "../../serf/events.ts";

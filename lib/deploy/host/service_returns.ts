@@ -2,7 +2,7 @@
  * Puts services back into DNS after a deployment. Each service is handled separately, so a slow one does not delay the
  * others. A service must first be running the new version, and then pass its health checks `threshold` times in a row.
  */
-import { serviceInNotice } from "../../base/restart_notice.ts";
+import { serviceInNotice } from "../../app_contract/restart_notice.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { RunWatcher } from "../../handlers/script_queue.ts";
 import type { CheckResult } from "../../checks/service_checks.ts";

@@ -2,7 +2,7 @@
  * Helpers for shortening and comparing a service's log output. Both the CLI and the dashboard use this file, so it must
  * work in a browser.
  */
-import { PROCESS_LINE_START } from "../../base/process_line.ts";
+import { PROCESS_LINE_START } from "../../app_contract/process_line.ts";
 
 /** Matches systemd's own messages about a unit, with or without the `journalctl` prefix. */
 const SYSTEMD_LINE =

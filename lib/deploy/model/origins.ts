@@ -3,7 +3,7 @@
  * travel and are stored with the set, so a host can judge a set without a leader and without any history of releases.
  * file_sets/file_rule.ts makes that judgment, and file_choice/new_origins.ts creates the origins.
  */
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import { listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { hashText } from "../../base/seeded_random.ts";
 import { isValidSet, SET_SUMMARY_FIELDS } from "../../transfer/file_set.ts";

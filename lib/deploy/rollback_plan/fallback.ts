@@ -1,6 +1,6 @@
 /** Works out, before a rollout starts, what `-auto-rollback` would be able to do. */
 import { listNames } from "../../base/human_text.ts";
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import { EMPTY_SET } from "../file_sets/empty_set.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import type { RollbackMark } from "../model/release.ts";

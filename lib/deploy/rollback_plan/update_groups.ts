@@ -1,5 +1,5 @@
 /** Groups the hosts of a rollback by their separate updates, and suggests a command for each group. */
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import { listNames } from "../../base/human_text.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { Candidate, HostFiles } from "../file_sets/file_rule.ts";

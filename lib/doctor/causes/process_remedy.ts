@@ -2,7 +2,7 @@
  * Suggests a fix based on the state of an application process. The state comes from the health check's `explain`
  * command.
  */
-import type { ProcessState } from "../../base/process_line.ts";
+import type { ProcessState } from "../../app_contract/process_line.ts";
 import { advise } from "../advice.ts";
 import type { ReportIndex } from "../report_index.ts";
 import type { ServiceCheck } from "../../report/service_checks.ts";

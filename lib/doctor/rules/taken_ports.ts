@@ -1,7 +1,7 @@
 /** Recognizes an application whose port belongs to another program. No rollback or restart can fix that. */
 import { listNames } from "../../base/human_text.ts";
 import { portsOf } from "../../base/service_copy.ts";
-import { TAKEN_PORT_TEXT } from "../../base/taken_port.ts";
+import { TAKEN_PORT_TEXT } from "../../app_contract/taken_port.ts";
 import type { ServiceCheck } from "../../report/service_checks.ts";
 import { advise } from "../advice.ts";
 import type { HostFault } from "../causes/host_faults.ts";

@@ -7,7 +7,7 @@
  */
 import { createHash } from "node:crypto";
 import { printableLine } from "../../base/printable.ts";
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import { SignatureError } from "./signature_error.ts";
 
 /** `sha256sum` prints this name for standard input. No file in a version can have it. */

@@ -1,5 +1,5 @@
 /** Verifies an SSH signature by running `ssh-keygen -Y`, and explains why a signature was rejected. */
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { readableOutput } from "../../support/last_line.ts";

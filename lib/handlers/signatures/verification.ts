@@ -3,7 +3,7 @@
  * and the signed files must exactly match those in the handler's directory.
  */
 import { createHash } from "node:crypto";
-import { SIGNATURE_FILE } from "../../base/app_file_names.ts";
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { SignatureError } from "./signature_error.ts";
 import {

@@ -1,5 +1,5 @@
 /** What a rollout and `serf status` show while an application's worker is starting. */
-import { isNormalStart } from "../../../lib/base/worker_start.ts";
+import { isNormalStart } from "../../../lib/app_contract/worker_start.ts";
 import { checkLines } from "../../../lib/cli/diagnostics/checks_text.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { defineCommand } from "./commands.ts";

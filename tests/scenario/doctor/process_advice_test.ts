@@ -4,7 +4,7 @@ import { APP_PORT, EXPLAIN } from "../../lab/doctor/process_platform.ts";
 import { reload } from "../../lab/doctor/service_faults.ts";
 import { WEB_CHECK, WEB_FILE } from "../../lab/doctor/world.ts";
 import { HIDDEN } from "../../../lib/base/guest_view.ts";
-import { encodeProcessLine } from "../../../lib/base/process_line.ts";
+import { encodeProcessLine } from "../../../lib/app_contract/process_line.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { codesOf, Site } from "./site.ts";
 

@@ -1,5 +1,5 @@
 import { processFacts } from "../../../lib/app/process_state.ts";
-import { decodeProcessLine, encodeProcessLine } from "../../../lib/base/process_line.ts";
+import { decodeProcessLine, encodeProcessLine } from "../../../lib/app_contract/process_line.ts";
 import { excerptOf } from "../../../lib/deploy/model/log_lines.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 

@@ -45,11 +45,13 @@ Deno.test(".env can have export, comments, quotes, backslashes and values of sev
   deepEqual(variables(""), {});
 });
 
-Deno.test(".env can have CRLF, a byte order mark, or the UTF-16 of PowerShell", () => {
+Deno.test(".env can have CRLF, a byte order mark, or UTF-16 in either byte order", () => {
   const saved = `\ufeff${ENV.replaceAll("\n", "\r\n")}\r\n`;
   deepEqual(variables(saved), VARIABLES);
   const utf16 = new Uint8Array(Uint16Array.from(saved, (char) => char.charCodeAt(0)).buffer);
   deepEqual(Object.fromEntries(parseEnvFile(utf16)), VARIABLES);
+  const bigEndian = utf16.map((_, index) => utf16[index ^ 1]);
+  deepEqual(Object.fromEntries(parseEnvFile(bigEndian)), VARIABLES);
 });
 
 Deno.test("an error in .env gives the line number, but never the line's contents", () => {

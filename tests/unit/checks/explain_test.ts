@@ -4,7 +4,7 @@ import { guestView, HIDDEN } from "../../../lib/base/guest_view.ts";
 import { statusText } from "../../../lib/cli/diagnostics/status_text.ts";
 import { REPORT } from "../../../lib/report/report.ts";
 import { ended, Host, WEB } from "./host.ts";
-import { encodeProcessLine } from "../../../lib/base/process_line.ts";
+import { encodeProcessLine } from "../../../lib/app_contract/process_line.ts";
 
 const TRACEBACK = ["Traceback (most recent call last):", '  File "/srv/shop/app.py"', "KeyError: 'URL'"];
 const LOG = "journalctl -u shop";

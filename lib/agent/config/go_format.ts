@@ -1,5 +1,5 @@
 /** Formats JSON values the way they appear in Go's error messages. */
-import { compareBytewise } from "./go_text.ts";
+import { compareBytewise } from "../../base/go_text.ts";
 
 /** Finished text, or a value that is still to be formatted. */
 type Pending = { readonly text: string } | { readonly value: unknown };

@@ -1,5 +1,5 @@
 /** Turns JSON syntax errors into user-friendly messages. */
-import type { GoJsonError } from "./go_json.ts";
+import type { GoJsonError } from "../base/go_json.ts";
 import { adviceOnSyntax } from "./json_advice.ts";
 
 /** A fault in a JSON text. */

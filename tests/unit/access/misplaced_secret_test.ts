@@ -1,4 +1,4 @@
-import { looksLikeKey, looksLikeToken, withoutSecret } from "../../../lib/base/misplaced_secret.ts";
+import { looksLikeKey, looksLikeToken, withoutSecret } from "../../../lib/access/misplaced_secret.ts";
 import { equal, ok } from "../../support/assert.ts";
 
 const KEY = "/3Wk7CrclDDucRaDMtS6dqyMfEy1oD/9rz7ZQaRgj78=";

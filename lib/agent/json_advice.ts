@@ -1,5 +1,5 @@
 /** Suggests fixes for JSON syntax errors. The advice is aimed at users who rarely write JSON. */
-import type { GoJsonError } from "./go_json.ts";
+import type { GoJsonError } from "../base/go_json.ts";
 
 /** In UTF-16, every ASCII character has a zero byte next to it. A file with a byte order mark is already decoded. */
 const UTF_16 = /^\0?[^\0]\0[^\0]/;
