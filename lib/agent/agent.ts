@@ -45,7 +45,9 @@ import { countTraffic, type Reporter } from "./diagnosis/reporter.ts";
 import { Deployments } from "../deploy/deployments.ts";
 import { finished } from "../support/timing.ts";
 import type { HostServices } from "../checks/host_services.ts";
+import { PeerCalls } from "../peers/peer_calls.ts";
 import { connectOnceRuns } from "./once_calls.ts";
+import { answerQuestion, type Answers } from "./questions.ts";
 
 /**
  * A Serf agent. The diagram shows its states and the methods that change them:
@@ -74,6 +76,8 @@ export class Agent {
   /** Runs the configured scripts when events arrive. */
   readonly handlers: EventHandlers;
   readonly losses: Losses;
+  /** Sends requests to other members, and answers theirs. Each feature registers its own kinds of request. */
+  readonly calls: PeerCalls;
   /** Runs deployments, and keeps their payloads so that hosts that missed a deployment can catch up. */
   readonly deployments: Deployments;
   /** Changes and lists the encryption keys of the whole cluster. */
@@ -115,6 +119,12 @@ export class Agent {
     const history = await AgentHistory.open(config, platform.clock, disk, logger);
     if (history.isStored) await makePrivate([config.historyPath], platform.files, logger);
     const observed = new MemberHistory(platform.clock, (conflict) => history.onNameConflict(conflict));
+    let agent: Agent;
+    const answers: Answers = {
+      history: (period) => history.answer(period),
+      joins: (fingerprint) => answerListQuestion(config, fingerprint),
+      check: (names) => agent.reporter.answer(names),
+    };
     try {
       const started = await startSerf(config, platform, logger, metrics, disk, {
         observer: observed,
@@ -123,11 +133,10 @@ export class Agent {
           history.onEvent(event);
           outlet.onEvent(event);
         },
-        onReportRequest: (request) =>
-          history.answer(request) ?? answerListQuestion(config, request) ?? agent.reporter.answer(request),
+        onReportRequest: (question) => answerQuestion(answers, question),
         onSelfShutdown: () => agent.#onSelfShutdown(),
       });
-      const agent = new Agent(config, platform, logger, metrics, started, outlet, observed, history, disk);
+      agent = new Agent(config, platform, logger, metrics, started, outlet, observed, history, disk);
       return agent;
     } catch (error) {
       history.close();
@@ -170,8 +179,9 @@ export class Agent {
     history.onStart();
     serf.events.onSkipped = (cause) => history.onEventsSkipped(cause);
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
+    this.calls = new PeerCalls(serf, platform.clock);
     this.deployments = this.#startDeployments(started, platform);
-    connectOnceRuns(this.handlers.once, this.deployments.calls);
+    connectOnceRuns(this.handlers.once, this.calls);
     this.finished = promise;
     this.#platform = platform;
     this.transport = transport;
@@ -200,7 +210,7 @@ export class Agent {
     { serf, tags, retainedStorage, recordStorage, extras, fileSupport }: StartedSerf,
     platform: Platform,
   ): Deployments {
-    const { handlers, history, logger, hostServices: services } = this;
+    const { calls, handlers, history, logger, hostServices: services } = this;
     const startFault = () => this.startFault();
     tags.start(serf, {
       record: (change, name, reason) => history.onCheck(change, name, reason),
@@ -208,7 +218,17 @@ export class Agent {
       onUndrain: (targets) => this.deployments.onUndrain(targets),
     });
     const files = { retainedStorage, recordStorage, extras, fileSupport };
-    return new Deployments({ serf, handlers, services, platform, logger, history, startFault, ...files });
+    return new Deployments({
+      serf,
+      calls,
+      handlers,
+      services,
+      platform,
+      logger,
+      history,
+      startFault,
+      ...files,
+    });
   }
 
   /** True if this agent has an encryption key for gossip. */

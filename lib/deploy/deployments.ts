@@ -33,7 +33,7 @@ import { GrantedLeases } from "./leases/granted_leases.ts";
 import type { RetainedEntry } from "../retained/entry.ts";
 import type { RollbackRequest, RolloutRequest } from "./model/request.ts";
 import type { Cluster } from "./peers/cluster.ts";
-import { PeerCalls } from "../peers/peer_calls.ts";
+import type { PeerCalls } from "../peers/peer_calls.ts";
 import { newestRevision } from "./records/handler_cursors.ts";
 import { HeardRollouts } from "./records/heard_rollouts.ts";
 import { backupOf, restoreBackups } from "./records/cursor_backup.ts";
@@ -54,6 +54,7 @@ const LINES_PER_SECOND = 1;
 /** The dependencies that the agent provides. */
 export interface DeploymentsOptions {
   readonly serf: Serf;
+  readonly calls: PeerCalls;
   readonly handlers: EventHandlers;
   readonly services: HostServices;
   readonly platform: Pick<Platform, "clock" | "random" | "uptimeMs" | "runScript">;
@@ -70,7 +71,6 @@ export interface DeploymentsOptions {
 }
 
 export class Deployments implements RunAdmitter {
-  readonly calls: PeerCalls;
   readonly retained: RetainedValues;
   readonly files: LocalSetManager;
   /** Loads the survey code on first use. A survey asks all members about their deployments. */
@@ -87,11 +87,9 @@ export class Deployments implements RunAdmitter {
 
   /** Must be called before the handlers restore their queued events, and before the first health check result. */
   constructor(options: DeploymentsOptions) {
-    const { serf, platform: { clock, random }, extras } = options;
-    const calls = new PeerCalls(serf, clock);
+    const { serf, calls, platform: { clock, random }, extras } = options;
     const cluster: Cluster = { roster: serf, calls, order: new EventOrder(serf), clock, random };
 
-    this.calls = calls;
     this.#options = options;
     this.#cluster = cluster;
     this.#logger = new LogLimiter(clock, options.logger, LINES_BURST, LINES_PER_SECOND);

@@ -1,7 +1,7 @@
 /** Link checks and reports that other hosts request: they cost the agent and third hosts little. */
 import { reporterOf } from "../support/reporting_cluster.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { decodeReport, encodeRequest } from "../../lib/agent/diagnosis/report_exchange.ts";
+import { decodeReport } from "../../lib/agent/diagnosis/report_exchange.ts";
 import type { Reporter } from "../../lib/agent/diagnosis/reporter.ts";
 import type { AgentReport } from "../../lib/report/report.ts";
 import { MemberHistory } from "../../lib/report/member_history.ts";
@@ -48,7 +48,7 @@ class QuietCluster {
     const { counters } = this.cluster.world.network;
     const { packetBytesSent, exchangesOpened } = counters;
     for (let i = 0; i < 10 * seconds; i++) {
-      this.reporter.answer(encodeRequest(names));
+      this.reporter.answer(names);
       this.cluster.runFor(100);
       await new Promise(setImmediate); // The checks continue in microtasks.
     }
@@ -59,7 +59,7 @@ class QuietCluster {
   }
 
   answer(names: readonly string[] = []): AgentReport {
-    return decodeReport(this.reporter.answer(encodeRequest(names)))!;
+    return decodeReport(this.reporter.answer(names))!;
   }
 }
 

@@ -1,4 +1,5 @@
 /** Simulated clusters with agent reports. */
+import { decodeJson } from "../../lib/wire/json.ts";
 import { countTraffic, Reporter } from "../../lib/agent/diagnosis/reporter.ts";
 import type { Clock } from "../../lib/base/ports.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
@@ -17,7 +18,7 @@ export function reportingCluster(seed: number, size: number) {
     onEvent: (event) => {
       if (reporters.has(node.name)) countTraffic(node.life.history!, event);
     },
-    onReportRequest: (request) => reporters.get(node.name)!.answer(request),
+    onReportRequest: (request) => reporters.get(node.name)!.answer(decodeJson(request).check),
   }));
   cluster.formAtOnce();
   for (const { name, life } of cluster.nodes) reporters.set(name, reporterOf(cluster.world.clock, life));

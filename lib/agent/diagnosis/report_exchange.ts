@@ -26,13 +26,6 @@ export function encodeRequest(check: readonly string[]): Uint8Array {
   return bytes.length <= ASK_BYTES_MAX ? bytes : encodeRequest(check.slice(0, check.length >> 1));
 }
 
-/** Returns the members that this agent is asked to test, or an empty list if the request is invalid. */
-export function decodeRequest(bytes: Uint8Array): readonly string[] {
-  const request = decodeJson(bytes) as { check?: unknown } | null | undefined;
-  const names = request?.check;
-  return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
-}
-
 /**
  * Encodes a report for another agent. To save space, the encoding omits:
  *

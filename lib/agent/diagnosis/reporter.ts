@@ -36,7 +36,7 @@ import { summariesOf } from "./member_summaries.ts";
 import { Peers } from "./peers.ts";
 import { copyCounter } from "./copy_counter.ts";
 import { PendingWork } from "./pending_work.ts";
-import { decodeRequest, encodeReport } from "./report_exchange.ts";
+import { encodeReport } from "./report_exchange.ts";
 import { RequestedTests } from "./requested_tests.ts";
 
 /** Upper bounds of the buckets in the `pauseMs` histogram, in milliseconds. */
@@ -199,11 +199,11 @@ export class Reporter {
 
   /**
    * Answers another agent's report request and starts the requested link tests.
-   * @param request valid only for the duration of the call.
+   * @param asked the names of the members to test.
    */
-  answer(request: Uint8Array): Uint8Array {
+  answer(asked: unknown): Uint8Array {
     const { serf } = this.#sources;
-    const names = decodeRequest(request);
+    const names = Array.isArray(asked) ? asked.filter((name) => typeof name === "string") : [];
     if (names.length > 0) this.#pending.add([this.#requestedTests.run(names), this.#sources.onDiagnosis?.()]);
     const pendingMs = this.#pending.oldestMs;
     // Include only members whose links were tested. In a large cluster, reporting on every member would take long

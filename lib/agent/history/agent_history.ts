@@ -19,7 +19,6 @@ import type { VanishedService } from "../../report/setup_report.ts";
 import { durationText } from "../../base/human_text.ts";
 import type { SkipCause } from "../../serf/event_log/event_log.ts";
 import type { SerfEvent } from "../../serf/events.ts";
-import { decodeJson } from "../../wire/json.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
 import type { DiskWatch } from "../../support/disk_watch.ts";
 import { ownerAdvice } from "../../support/storage_advice.ts";
@@ -240,13 +239,10 @@ export class AgentHistory {
     return this.#journal.between(nowMs - periodMs, nowMs).filter(isEnd).length;
   }
 
-  /**
-   * Answers another agent's history request.
-   * @returns undefined for any other kind of request.
-   */
-  answer(request: Uint8Array): Uint8Array | undefined {
-    const period = historyPeriodOf(decodeJson(request));
-    return period && encodeHistoryPart(this.partOf(period));
+  /** Answers another agent's history request. @returns null if `asked` is not a period. */
+  answer(asked: unknown): Uint8Array | null {
+    const period = historyPeriodOf(asked);
+    return period === undefined ? null : encodeHistoryPart(this.partOf(period));
   }
 
   /**

@@ -45,11 +45,9 @@ export function encodeHistoryRequest(period: HistoryPeriod): Uint8Array {
   return encodeText(JSON.stringify({ history: period }));
 }
 
-/** Extracts the period from a parsed JSON request. Returns undefined if it is not a history request. */
-export function historyPeriodOf(request: unknown): HistoryPeriod | undefined {
-  const period = (request as { history?: Partial<HistoryPeriod> | null } | null | undefined)?.history;
-  if (typeof period !== "object" || period === null) return undefined;
-  const { beginAgeMs, endAgeMs, member } = period;
+/** Validates the period of a request. */
+export function historyPeriodOf(asked: unknown): HistoryPeriod | undefined {
+  const { beginAgeMs, endAgeMs, member } = Object(asked);
   if (typeof beginAgeMs !== "number" || typeof endAgeMs !== "number" || typeof member !== "string") {
     return undefined;
   }

@@ -83,15 +83,9 @@ export class SharedSearch {
   }
 }
 
-/**
- * Tells another agent whether this agent searches for members using the same DNS names and `join_command`.
- * @returns undefined for any other kind of request.
- */
-export function answerListQuestion(list: JoinList, request: Uint8Array): Uint8Array | undefined {
-  const asked = (decodeJson(request) as { joins?: unknown } | null | undefined)?.joins;
-  return asked === undefined
-    ? undefined
-    : encodeText(String(list.keepJoining && asked === fingerprintOf(list)));
+/** Tells another agent whether this agent searches for members using the same DNS names and `join_command`. */
+export function answerListQuestion(list: JoinList, fingerprint: unknown): Uint8Array {
+  return encodeText(String(list.keepJoining && fingerprint === fingerprintOf(list)));
 }
 
 /** Hashes the join settings. Agents exchange only this short hash, because `join_command` can contain secrets. */

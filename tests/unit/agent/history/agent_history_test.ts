@@ -86,9 +86,9 @@ Deno.test("AgentHistory: an answer that would be too long has the newest entries
   const part = history.partOf(ALL);
   deepEqual([part.entries.length > 1_400, part.entries.at(-1)!.about, part.isCut], [true, "2999", true]);
   equal(part.beginMs, part.entries[0]!.atMs);
-  const answer = history.answer(encodeText(JSON.stringify({ history: ALL })))!;
+  const answer = history.answer(ALL)!;
   equal(JSON.parse(decodeText(answer, 0, answer.length)).entries.length, part.entries.length);
-  equal(history.answer(encodeText('{"check":[]}')), undefined);
+  equal(history.answer({ member: 1 }), null);
 });
 
 Deno.test("findClusterHistory(): out-of-range times and malformed answers are ignored, and valid entries are kept", async () => {
@@ -197,7 +197,7 @@ Deno.test("AgentHistory: the reason for a member's failure is sent to other agen
   const reason = { kind: "reported", by: "c", unrefutedMs: 6_000 } as const;
   const member = { name: "b", ip: Uint8Array.of(10, 0, 0, 2), port: 7946, reason } as unknown as ListedMember;
   history.onEvent({ type: "member-failed", members: [member] });
-  const answer = history.answer(encodeText(JSON.stringify({ history: ALL })))!;
+  const answer = history.answer(ALL)!;
   const { entries } = witnessOf("a", JSON.parse(decodeText(answer, 0, answer.length)), 0, 0)!;
   deepEqual(entries.map(({ kind, detail, reason }) => [kind, detail, reason]), [
     ["failed", "", "c reported it, and nothing refuted that for 6.0 s"],

@@ -1,7 +1,6 @@
 /** Agents in virtual time try their next start. */
 import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
 import { readSettings } from "../../../../lib/agent/config/config_validate.ts";
-import { encodeRequest } from "../../../../lib/agent/diagnosis/report_exchange.ts";
 import { tryNextStart } from "../../../../lib/daemon/validate/next_start.ts";
 import { waitForDisks } from "../../../../lib/daemon/validate/disk_wait.ts";
 import { findRunningWarnings } from "../../../../lib/daemon/validate/running_warnings.ts";
@@ -92,7 +91,7 @@ Deno.test("an agent checks its next start about once a second, however often oth
     return Promise.resolve(undefined);
   };
   for (let i = 0; i < 100; i++) {
-    a.agent.reporter.answer(encodeRequest(["b"]));
+    a.agent.reporter.answer(["b"]);
     await a.after(50);
   }
   ok(trials >= 4 && trials <= 6, `${trials}`);
