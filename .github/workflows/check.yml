@@ -11,10 +11,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The released versions are built from the history.
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - uses: mamba-org/setup-micromamba@v3
@@ -25,13 +25,13 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Start and stop the agent
         run: |
-          npx -y deno@2.9.6 task start &
+          npx -y deno@2.9.9 task start &
           agent=$!
           for _ in {1..300}; do
             kill -0 "$agent"
@@ -41,4 +41,4 @@ jobs:
           dist/serf members | grep alive
           dist/serf leave
           wait "$agent"
-      - run: npx -y deno@2.9.6 task ok
+      - run: npx -y deno@2.9.9 task ok

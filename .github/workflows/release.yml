@@ -13,7 +13,7 @@ permissions:
 env:
   NO_COLOR: 1
   # The executables contain this runtime. To choose another one, set the repository variable.
-  RELEASE_DENO_VERSION: ${{ vars.RELEASE_DENO_VERSION || '2.9.8' }}
+  RELEASE_DENO_VERSION: ${{ vars.RELEASE_DENO_VERSION || '2.9.9' }}
 defaults:
   run:
     shell: bash
@@ -23,7 +23,7 @@ jobs:
     outputs:
       version: ${{ steps.version.outputs.version }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - id: version
         run: echo "version=$(jq --raw-output .version deno.json)" >>"$GITHUB_OUTPUT"
       - name: The tag is the version, and the changelog has its date
@@ -33,7 +33,7 @@ jobs:
           grep "^## ${GITHUB_REF_NAME#v} - [0-9]" CHANGELOG.md
       - name: Write the release notes, and show them in the run's summary
         run: |
-          npx -y deno@2.9.6 run --allow-read scripts/build/release_notes.ts "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" |
+          npx -y deno@2.9.9 run --allow-read scripts/build/release_notes.ts "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" |
             tee notes.md >>"$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v7
         with:
@@ -47,7 +47,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - uses: denoland/setup-deno@v2
         with:
           deno-version: ${{ env.RELEASE_DENO_VERSION }}
@@ -84,7 +84,7 @@ jobs:
       DEBFULLNAME: ${{ vars.DEBFULLNAME || github.repository_owner }}
       DEBEMAIL: ${{ vars.DEBEMAIL || format('{0}@users.noreply.github.com', github.repository_owner) }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - uses: denoland/setup-deno@v2
         with:
           deno-version: ${{ env.RELEASE_DENO_VERSION }}
@@ -110,7 +110,7 @@ jobs:
           time for _ in {1..100}; do "$serf" members >/dev/null; done
           "$serf" leave
           wait $!
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: The npm package runs
@@ -164,7 +164,7 @@ jobs:
     env:
       TARGET: ${{ matrix.target }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - uses: denoland/setup-deno@v2
         with:
           deno-version: ${{ env.RELEASE_DENO_VERSION }}

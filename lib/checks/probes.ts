@@ -9,7 +9,13 @@ import { OutputTail } from "../support/output_tail.ts";
 import { type BodyDiscarder, responseText } from "./body_discarder.ts";
 import type { CheckSpec } from "./check_spec.ts";
 
-export type ProbePlatform = Pick<Platform, "clock" | "dialStream" | "startTls" | "runScript">;
+/**
+ * If these runtimes find an X.509 v1 or malformed certificate in a chain, they only compare the issuers' names with the
+ * authorities that the caller supplied. The public roots are not affected.
+ */
+const TRUSTS_FORGERIES = /^deno 2\.9\.[0-7]$/;
+
+export type ProbePlatform = Pick<Platform, "clock" | "runtime" | "dialStream" | "startTls" | "runScript">;
 
 /** How much of the end of a command's output to keep. Only the last line is needed. */
 const OUTPUT_BYTES_MAX = 2_048;
@@ -95,6 +101,11 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
   // We can't use `fetch`: it honors HTTP_PROXY, blocks some ports, and cannot skip certificate verification.
   async http(spec, platform, canceled, bodies) {
     const { target, timeoutMs, headers, skipsVerify, serverName, authorities } = spec;
+    const { version } = platform.runtime;
+    if (authorities && !skipsVerify && TRUSTS_FORGERIES.test(version)) {
+      return `tls_ca_file cannot be used on ${version}, which accepts forged certificates. ` +
+        "Run the agent on Deno 2.9.9 or later";
+    }
     const url = new URL(target);
     const { host, port } = endpointOf({ kind: "http", target });
     const isTls = url.protocol === "https:";

@@ -17,8 +17,8 @@ const IS_WINDOWS = process.platform === "win32";
 const NPX = IS_WINDOWS
   ? [process.execPath, join(dirname(process.execPath), "node_modules/npm/bin/npx-cli.js")]
   : ["npx"];
-/** The first is used if it is there and new enough. */
-const CANDIDATES = [["deno"], [...NPX, "--yes", "--prefer-offline", "deno@2.9.6"]];
+/** The first is used if it is there and suitable. */
+const CANDIDATES = [["deno"], [...NPX, "--yes", "--prefer-offline", "deno@2.9.9"]];
 
 /**
  * Prints Deno's version and the path of its executable. The command `deno` can be a script that does not pass signals on.
@@ -54,12 +54,14 @@ async function findDeno() {
     const { stdout, stderr } = await promisify(execFile)(command, [...args, ...DESCRIBE], options).catch((
       error,
     ) => error);
-    const [, major, minor, path] = /^(\d+)\.(\d+)[^,]*,(.+)$/m.exec(stdout) ?? [];
-    if (major > 2 || major === "2" && minor >= 4) return path;
+    const [, major, minor, patch, path] = /^(\d+)\.(\d+)\.(\d+)[^,]*,(.+)$/m.exec(stdout) ?? [];
+    // Deno 2.9.0 to 2.9.7 accept forged certificates, so health checks with `tls_ca_file` fail there.
+    const trustsForgeries = minor === "9" && patch <= 7;
+    if (major > 2 || major === "2" && minor >= 4 && !trustsForgeries) return path;
     errors += stderr ?? "";
   }
   process.stderr.write(errors);
-  fail("Deno 2.4 or newer is neither on PATH nor available from npm: install it from deno.com");
+  fail("No suitable Deno is on PATH or available from npm. Install Deno 2.9.9 or later from deno.com");
 }
 
 // Without a listener, Node.js opens its own debugger.

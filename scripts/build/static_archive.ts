@@ -24,7 +24,7 @@ export interface Glibc {
   readonly sourceVersion: string;
 }
 
-/** For example, `serf_1.11.6_linux_amd64_static.tar.gz`. */
+/** For example, `serf_3.0.0_linux_amd64_static.tar.gz`. */
 function nameOf(target: string, suffix: "static" | "relink"): string {
   return archiveNames(RELEASE, target)[0].replace(/\.zip$/, `_${suffix}.tar.gz`);
 }

@@ -126,8 +126,6 @@ const BANNED_EVERYWHERE: readonly (readonly [RegExp, string])[] = [
  */
 const PACKAGES: Readonly<Record<string, RegExp>> = {
   "@noble/ciphers": /^lib\/wire\/aes192\.ts$/,
-  "@noble/hashes": /^lib\/platform\/net\/tls_signature\.ts$/,
-  "micro-rsa-dsa-dh": /^lib\/platform\/net\/tls_signature\.ts$/,
   "dns-packet": /^lib\/daemon\//,
   "dotenv": /^lib\/app\/env_file\.ts$/,
   "re2js": /^lib\/support\/regex\//,

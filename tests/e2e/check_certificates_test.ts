@@ -2,9 +2,9 @@
 import type { ServiceCheck } from "../../lib/report/service_checks.ts";
 import { runtimeVersion } from "../../scripts/check/runtime_version.ts";
 import { commandAt, eventually, PATIENCE_MS, withAgents } from "../lab/agents.ts";
-import { isScript, testOurs } from "../lab/binaries.ts";
+import { isScript } from "../lab/binaries.ts";
 import { equal, match, ok } from "../support/assert.ts";
-import { type Certificate, Certificates } from "../support/certificates.ts";
+import { type Certificate, Certificates, testWithAuthorities } from "../support/certificates.ts";
 import { RunningChild } from "../support/running_child.ts";
 import { asVersion1, withTrailingByte } from "../support/v1_certificates.ts";
 
@@ -96,7 +96,7 @@ async function reasonsOf<Name extends string>(
   return reasons;
 }
 
-testOurs("e2e: the agent survives a damaged certificate in tls_ca_file", async (ours) => {
+testWithAuthorities("e2e: the agent survives a damaged certificate in tls_ca_file", async (ours) => {
   using made = new Certificates();
   const [root, other] = [await made.authority("root"), await made.authority("other")];
   const server = await made.server({ issuer: root });
@@ -110,7 +110,7 @@ testOurs("e2e: the agent survives a damaged certificate in tls_ca_file", async (
   for (const [name, reason] of Object.entries(others)) equal(reason, "", name);
 });
 
-testOurs("e2e: an HTTPS check passes with two roots that signed each other", async (ours) => {
+testWithAuthorities("e2e: an HTTPS check passes with two roots that signed each other", async (ours) => {
   using made = new Certificates();
   const [old, young] = [await made.authority("old"), await made.authority("young")];
   const crossed = [
@@ -124,33 +124,39 @@ testOurs("e2e: an HTTPS check passes with two roots that signed each other", asy
   equal(web, "");
 });
 
-testOurs("e2e: an HTTPS check passes although the server also sends a damaged certificate", async (ours) => {
-  using made = new Certificates();
-  const root = await made.authority("root");
-  const server = await made.server({ issuer: root });
-  for (const skipsVerify of [false, true]) {
-    const web = { server, chain: withoutLine(root), trusted: root.pem, skipsVerify };
-    equal((await reasonsOf(ours, made, { web })).web, "");
-  }
-});
+testWithAuthorities(
+  "e2e: an HTTPS check passes although the server also sends a damaged certificate",
+  async (ours) => {
+    using made = new Certificates();
+    const root = await made.authority("root");
+    const server = await made.server({ issuer: root });
+    for (const skipsVerify of [false, true]) {
+      const web = { server, chain: withoutLine(root), trusted: root.pem, skipsVerify };
+      equal((await reasonsOf(ours, made, { web })).web, "");
+    }
+  },
+);
 
-testOurs("e2e: the agent survives a quotation mark in a certificate's alternative name", async (ours) => {
-  using made = new Certificates();
-  const root = await made.authority("root");
-  const server = await made.server({ issuer: root }, 'DNS:localhost,URI:a\\"b');
-  const skipped = await reasonsOf(ours, made, { web: { server, trusted: root.pem, skipsVerify: true } });
-  equal(skipped.web, "");
-  const { rightName, wrongName } = await reasonsOf(ours, made, {
-    rightName: { server, trusted: root.pem },
-    wrongName: { server: await made.server({ issuer: root }, 'DNS:other,URI:a\\"b'), trusted: root.pem },
-  });
-  // Deno 2.9 cannot read the names, so even the right one fails there.
-  match(rightName, /^$|^TLS: Invalid alt name format/);
-  match(wrongName, /^TLS: /);
-});
+testWithAuthorities(
+  "e2e: the agent survives a quotation mark in a certificate's alternative name",
+  async (ours) => {
+    using made = new Certificates();
+    const root = await made.authority("root");
+    const server = await made.server({ issuer: root }, 'DNS:localhost,URI:a\\"b');
+    const skipped = await reasonsOf(ours, made, { web: { server, trusted: root.pem, skipsVerify: true } });
+    equal(skipped.web, "");
+    const { rightName, wrongName } = await reasonsOf(ours, made, {
+      rightName: { server, trusted: root.pem },
+      wrongName: { server: await made.server({ issuer: root }, 'DNS:other,URI:a\\"b'), trusted: root.pem },
+    });
+    // Deno 2.9 cannot read the names, so even the right one fails there.
+    match(rightName, /^$|^TLS: Invalid alt name format/);
+    match(wrongName, /^TLS: /);
+  },
+);
 
 for (const place of ["nowhere", "in tls_ca_file", "in the server's chain"]) {
-  testOurs(
+  testWithAuthorities(
     `e2e: an HTTPS check verifies issuer, name and dates, with a damaged certificate ${place}`,
     async (ours) => {
       using made = new Certificates();
@@ -196,7 +202,7 @@ async function denoOf(ours: string): Promise<number[]> {
   return /version = deno (\d+)\.(\d+)\.(\d+)/.exec(info)!.slice(1).map(Number);
 }
 
-testOurs("e2e: an HTTPS check accepts no forged or expired X.509 v1 certificate", async (ours) => {
+testWithAuthorities("e2e: an HTTPS check accepts no forged or expired X.509 v1 certificate", async (ours) => {
   using made = new Certificates();
   const root = await made.authority("root");
   const issuedBy = async (issuer: Certificate, isExpired = false) => ({
@@ -219,7 +225,7 @@ testOurs("e2e: an HTTPS check accepts no forged or expired X.509 v1 certificate"
   }
 });
 
-testOurs(
+testWithAuthorities(
   "e2e: an HTTPS check accepts no forgery behind a v1 or malformed intermediate certificate",
   async (ours) => {
     using made = new Certificates();
@@ -235,21 +241,24 @@ testOurs(
   },
 );
 
-testOurs("e2e: an HTTPS check accepts each kind of signature that the runtime supports", async (ours) => {
-  using made = new Certificates();
-  const oldName = await made.authority("M\u00fcller", { stringMask: "default" });
-  const signedWith = async (keyType: string, signing: string) => {
-    const root = await made.authority("root", { keyType });
-    return { server: await made.server({ issuer: root, signing }), trusted: root.pem };
-  };
-  const reasons = await reasonsOf(ours, made, {
-    rsa: await signedWith("rsa:2048", "-md sha512"),
-    pss: await signedWith("rsa:2048", "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:digest"),
-    long: await signedWith("rsa:4160", ""),
-    p256: await signedWith("ec -pkeyopt group:P-256", "-md sha384"),
-    p384: await signedWith("ec -pkeyopt group:P-384", "-md sha256"),
-    ed25519: await signedWith("ed25519", ""),
-    oldName: { server: await made.server({ issuer: oldName }), trusted: oldName.pem },
-  });
-  for (const [name, reason] of Object.entries(reasons)) equal(reason, "", name);
-});
+testWithAuthorities(
+  "e2e: an HTTPS check accepts each kind of signature that the runtime supports",
+  async (ours) => {
+    using made = new Certificates();
+    const oldName = await made.authority("M\u00fcller", { stringMask: "default" });
+    const signedWith = async (keyType: string, signing: string) => {
+      const root = await made.authority("root", { keyType });
+      return { server: await made.server({ issuer: root, signing }), trusted: root.pem };
+    };
+    const reasons = await reasonsOf(ours, made, {
+      rsa: await signedWith("rsa:2048", "-md sha512"),
+      pss: await signedWith("rsa:2048", "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:digest"),
+      long: await signedWith("rsa:4160", ""),
+      p256: await signedWith("ec -pkeyopt group:P-256", "-md sha384"),
+      p384: await signedWith("ec -pkeyopt group:P-384", "-md sha256"),
+      ed25519: await signedWith("ed25519", ""),
+      oldName: { server: await made.server({ issuer: oldName }), trusted: oldName.pem },
+    });
+    for (const [name, reason] of Object.entries(reasons)) equal(reason, "", name);
+  },
+);

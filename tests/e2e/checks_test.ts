@@ -11,7 +11,7 @@ import {
 } from "../lab/agents.ts";
 import { testOurs } from "../lab/binaries.ts";
 import type { ServiceCheck } from "../../lib/report/service_checks.ts";
-import { Certificates } from "../support/certificates.ts";
+import { Certificates, testWithAuthorities } from "../support/certificates.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 /** Waits until the agent lists exactly these tags of the member `web1`. */
@@ -112,7 +112,7 @@ server.socket = context.wrap_socket(server.socket, server_side=True)
 print("ready", flush=True)
 server.serve_forever()`;
 
-testOurs(
+testWithAuthorities(
   "e2e: an HTTPS check uses headers, tls_server_name and tls_ca_file, and tolerates an abrupt close",
   async (ours) => {
     const directory = await Deno.makeTempDir();

@@ -60,7 +60,7 @@ const PLANTED = `
   chmod +x deno
   cp deno node_modules/deno/bin.sh
   ln -s ../deno/bin.sh node_modules/.bin/deno
-  echo '{ "name": "deno", "version": "2.9.6", "bin": { "deno": "bin.sh" } }' > node_modules/deno/package.json
+  echo '{ "name": "deno", "version": "2.9.9", "bin": { "deno": "bin.sh" } }' > node_modules/deno/package.json
   echo "script-shell=$PWD/deno" > .npmrc
   echo 'no JSON' > deno.json`;
 

@@ -1,4 +1,4 @@
-/** How the npm package's `serf` exits after a signal. A script stands in for Deno and the program. */
+/** Which Deno the npm package's `serf` chooses, and how it exits after a signal. A script stands in for Deno and the program. */
 import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual } from "../support/assert.ts";
 import { needing } from "../support/capabilities.ts";
@@ -15,7 +15,7 @@ const NAMESPACES = [{ name: "namespaces", isPresent: () => CAN_MOUNT }];
 const SET_UP = `
   mkdir -p packaging dist/npm bin; cp -r '${ROOT}/packaging/npm' packaging; cp '${ROOT}/package.json' .
   echo [] > dist/npm/options.json
-  printf '#!/bin/sh\n[ $1 != $HANG ] || { : > "$READY"; exec sleep 600; }\necho "2.9.6,$0"\n' > bin/deno
+  printf '#!/bin/sh\n[ $1 != $HANG ] || { : > "$READY"; exec sleep 600; }\necho "2.9.9,$0"\n' > bin/deno
   chmod +x bin/deno`;
 
 /** @returns how the launcher ended after each signal. */
@@ -47,6 +47,29 @@ async function endings(prefix: readonly string[], hang: "eval" | "run", signals 
   });
   return endings;
 }
+
+Deno.test("npm's launcher prefers the Deno on PATH, unless it is too old or accepts forged certificates", () =>
+  inFolder(async (cwd) => {
+    await shell(
+      cwd,
+      `${SET_UP}
+      printf '#!/bin/sh\n[ $1 = run ] && echo PATH || echo "$VERSION,$0"\n' > bin/deno
+      printf '#!/bin/sh\n[ $1 = run ] && echo npm || echo "2.9.9,$0"\n' > bin/npx; chmod +x bin/npx`,
+    );
+    const expected = {
+      npm: ["2.3.7", "2.9.0", "2.9.7"],
+      PATH: ["2.4.2", "2.9.8", "2.9.10", "2.10.0", "3.9.0"],
+    };
+    for (const [source, versions] of Object.entries(expected)) {
+      for (const version of versions) {
+        const chosen = await shell(
+          cwd,
+          `VERSION=${version} PATH="$PWD/bin:$PATH" node packaging/npm/serf.js`,
+        );
+        deepEqual([version, chosen.trim()], [version, source]);
+      }
+    }
+  }));
 
 Deno.test("npm's launcher dies of the signal that killed the program", async () => {
   deepEqual(Object.values(await endings([], "run")), Object.keys(SHELL_CODES));

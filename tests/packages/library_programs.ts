@@ -5,7 +5,7 @@ import { eventually, membersOf, PATIENCE_MS, runCommand, withPeers } from "../la
 import { THEIRS } from "../lab/binaries.ts";
 
 /** What the programs import. With Node's types, Deno can check them. */
-export const PACKAGES = ["hono@5.0.9", "@hono/node-server@2.2.0", "@types/node@26"];
+export const PACKAGES = ["hono@5.0.10", "@hono/node-server@2.2.0", "@types/node@26"];
 
 /** A folder in which a user has installed the package, and written the programs of the page. */
 export interface Project {

@@ -1,5 +1,7 @@
 /** Makes X.509 v3 certificates with `openssl`. */
+import { runtimeVersion } from "../../scripts/check/runtime_version.ts";
 import { runCommand } from "../lab/agents.ts";
+import { isScript, OURS, testOurs } from "../lab/binaries.ts";
 import { equal } from "./assert.ts";
 
 /** Only `openssl ca` can set both dates in OpenSSL 3.0, and it needs this configuration. */
@@ -37,6 +39,13 @@ interface Options {
   readonly stringMask?: string;
   /** More flags for `openssl ca`. */
   readonly signing?: string;
+}
+
+/** Registers a test that needs our executable, and a runtime on which `tls_ca_file` works. */
+export function testWithAuthorities(name: string, run: (ours: string) => Promise<void>): void {
+  const version = OURS === undefined || isScript(OURS) ? "" : runtimeVersion(Deno.readFileSync(OURS));
+  if (!/^2\.9\.[0-7]$/.test(version)) return testOurs(name, run);
+  Deno.test.ignore(`${name} (skipped: tls_ca_file is refused on Deno ${version})`, () => {});
 }
 
 export class Certificates {

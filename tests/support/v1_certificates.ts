@@ -23,7 +23,7 @@ export function withTrailingByte(certificate: Certificate): Certificate {
   return { ...certificate, pem: pemOf(Buffer.concat([derOf(certificate), Buffer.of(0)])) };
 }
 
-export function derOf({ pem }: Certificate): Buffer {
+function derOf({ pem }: Certificate): Buffer {
   return Buffer.from(pem.replace(/-----.*/g, ""), "base64");
 }
 

@@ -11,7 +11,6 @@ import type { StreamConnection, StreamListener } from "../platform.ts";
 import { pause } from "../waiting.ts";
 import type { ClientStream, TlsOptions } from "./client_stream.ts";
 import { listenStream } from "./deno_stream.ts";
-import { skipsSomeVerification, verifyChain } from "./tls_chain.ts";
 
 const LOOPBACK = "127.0.0.1";
 /** How long to wait after the connection closes for the TLS socket to report a more specific error. */
@@ -53,22 +52,18 @@ export async function startTls(connection: StreamConnection, options: TlsOptions
     socket.destroy();
     plain.destroy();
   };
-  const abort = (cause: unknown) => {
-    close();
-    fail(cause);
-  };
   await new Promise((resolve, reject) => {
     const onClose = () => reject(new Error("the connection was closed during the handshake"));
     socket.on("secureConnect", resolve).on("error", reject).on("close", onClose);
     void connection.released().then(() => pause(ERROR_WAIT_MS)).then(onClose);
-  }).catch(abort);
+  }).catch((cause) => {
+    close();
+    fail(cause);
+  });
   // Unlike the socket's own iterator, this one yields the bytes that arrived before an error. Many servers close
   // without TLS's close_notify, which is an error in Deno 2.4.
   const chunks = on(socket, "data");
   for (const event of ["end", "close"]) socket.on(event, () => socket.emit("data", null));
-  if (!skipsVerify && authorities && skipsSomeVerification()) {
-    await verifyChain(socket, authorities, Date.now()).catch(abort);
-  }
   return {
     read: () => chunks.next().then(({ value }) => value?.[0] ?? null, fail),
     write: (bytes) => void socket.write(bytes),

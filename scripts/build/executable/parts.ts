@@ -8,7 +8,7 @@ import { BuildError, run } from "./run.ts";
 const PLACEHOLDER = "@@SERF_COMMIT@@";
 
 export function unsupportedDeno(problem: string): BuildError {
-  return new BuildError(`${problem}. Rerun the command with 'npx -y deno@2.9.6' instead of 'deno'`);
+  return new BuildError(`${problem}. Rerun the command with 'npx -y deno@2.9.9' instead of 'deno'`);
 }
 
 /** @throws {BuildError} if this version predates the current `deno bundle` command. */

@@ -69,8 +69,9 @@ Deno.test("An HTTP check sends the path and the host of its URL", async () => {
 });
 
 /** Runs a check against a server that answers with `status`. */
-async function probeWith(check: object, status = 200) {
+async function probeWith(check: object, status = 200, version = "deno 2.9.9") {
   const platform = new FakePlatform();
+  platform.runtime.version = version;
   const seen = {};
   const streamFor = (key) => {
     const pieces = [new TextEncoder().encode(`HTTP/1.1 ${status} X\r\n\r\n`)];
@@ -104,6 +105,19 @@ Deno.test("An HTTPS check sends its request over TLS, and verifies the certifica
     const { address, tls, plain, failure } = await probeWith({ http: "https://[::1]/", ...options });
     deepEqual([address, plain, failure], [["::1", 443], undefined, ""]);
     deepEqual(tls, { host: "::1", skipsVerify: false, authorities: "", ...expected });
+  }
+});
+
+Deno.test("A check with tls_ca_file fails before it connects if the runtime accepts forged certificates", async () => {
+  const check = { http: "https://[::1]/", tls_ca_file: "/ca.pem" };
+  for (const version of ["deno 2.9.0", "deno 2.9.7"]) {
+    const { address, failure } = await probeWith(check, 200, version);
+    deepEqual([address, failure.includes(`cannot be used on ${version},`)], [undefined, true]);
+    equal((await probeWith({ http: check.http }, 200, version)).failure, "");
+    equal((await probeWith({ ...check, tls_skip_verify: true }, 200, version)).failure, "");
+  }
+  for (const version of ["deno 2.4.2", "deno 2.9.8", "deno 2.9.10"]) {
+    equal((await probeWith(check, 200, version)).failure, "");
   }
 });
 
