@@ -1,9 +1,9 @@
 /** The version of this build, and the versions that it works with. */
 
-export const RELEASE = "2.0.0";
+export const RELEASE = "3.0.0";
 
 /** The previous release. Its agents work in one cluster with this one, and agents of earlier releases do not. */
-export const OLDEST_SUPPORTED = "1.11.6";
+export const OLDEST_SUPPORTED = "2.0.0";
 
 /** `scripts/build/executable/parts.ts` replaces this placeholder by the commit. */
 const COMMIT_STAMP = "@@SERF_COMMIT@@";
@@ -13,6 +13,10 @@ const COMMIT_STAMP = "@@SERF_COMMIT@@";
  * program runs from its source.
  */
 export const COMMIT: string = COMMIT_STAMP.startsWith("@@") ? "unknown" : COMMIT_STAMP;
+
+export function isSupported(version: string): boolean {
+  return !isBefore(version, OLDEST_SUPPORTED);
+}
 
 /** Compares versions such as `1.10.0` numerically. "" comes before any other version. */
 export function isBefore(version: string, other: string): boolean {

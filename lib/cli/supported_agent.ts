@@ -3,19 +3,12 @@ import { printable } from "./output.ts";
 import type { AgentReport } from "../report/report.ts";
 import type { RpcClient } from "../rpc/rpc_client.ts";
 import { isUnsupported } from "../rpc/rpc_error.ts";
-import { isBefore, OLDEST_SUPPORTED } from "../version.ts";
+import { isSupported, OLDEST_SUPPORTED } from "../version.ts";
 import { CommandFailure, orFail } from "./command.ts";
 
 /** The client cannot tell HashiCorp's agent from an old release of ours, because both close the connection. */
 export const UNSUPPORTED_TEXT = "this agent does not support the command, so nothing was done. " +
   "If it is HashiCorp's agent, use -rpc-addr to connect to another one. Otherwise, upgrade and restart it";
-
-const NEW_FLAGS_SINCE = "2.0.0";
-
-/** False for the previous release, which closes the connection after a command that it lacks. */
-export function isCurrentAgent({ version }: AgentReport): boolean {
-  return !isBefore(version, NEW_FLAGS_SINCE);
-}
 
 /** Like {@linkcode orFail}, for an RPC command that HashiCorp's agents lack. */
 export function orFailIfUnsupported<T>(prefix: string, work: Promise<T>): Promise<T> {
@@ -30,21 +23,16 @@ export function orFailIfUnsupported<T>(prefix: string, work: Promise<T>): Promis
 /**
  * Call this before a request that changes a deployment. An agent ignores the fields that it does not know, so an old
  * one would do something other than what was asked.
- * @param newFlag a flag in use that the previous release lacks.
  * @returns the agent's report.
  * @throws {CommandFailure}
  */
 export async function requireSupportedAgent(
   client: RpcClient,
   prefix: string,
-  newFlag?: string,
 ): Promise<AgentReport> {
   const report = await orFailIfUnsupported(prefix, client.report());
-  const [what, needed] = newFlag === undefined
-    ? ["this command", OLDEST_SUPPORTED]
-    : [newFlag, NEW_FLAGS_SINCE];
-  if (!isBefore(report.version, needed)) return report;
+  if (isSupported(report.version)) return report;
   throw new CommandFailure(
-    printable`The agent runs ${report.version}, but ${what} needs ${needed} or later. Upgrade and restart it`,
+    printable`The agent runs ${report.version}, but this command needs ${OLDEST_SUPPORTED} or later. Upgrade and restart it`,
   );
 }

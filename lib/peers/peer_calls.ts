@@ -1,12 +1,13 @@
 /** Sends and handles member-to-member requests, using JSON over TCP. See protocol.md D.15. */
 import { fittingCount } from "../base/fitting_count.ts";
 import type { Clock } from "../base/ports.ts";
-import { repair, type Schema, toStored } from "../base/schema.ts";
+import { repair, type Schema, TEXT, toStored } from "../base/schema.ts";
 import { TimeShare } from "../base/time_share.ts";
 import { hasExtension } from "../serf/extension.ts";
+import type { MemberRecord } from "../serf/members/member_table.ts";
 import type { Serf } from "../serf/serf.ts";
 import { waitAtMost } from "../support/timing.ts";
-import { RELEASE } from "../version.ts";
+import { isSupported, RELEASE } from "../version.ts";
 import { decodeJson } from "../wire/json.ts";
 import { encodeText } from "../wire/text.ts";
 
@@ -39,7 +40,8 @@ export class PeerCalls {
   readonly #serf: Caller;
   readonly #clock: Clock;
   readonly #time: TimeShare;
-  readonly #servers = new Map<unknown, (request: unknown) => unknown>();
+  readonly #servers = new Map<unknown, (request: unknown, version: string) => unknown>();
+  readonly #unsupported = new WeakSet<MemberRecord>();
 
   constructor(serf: Caller, clock: Clock) {
     this.#serf = serf;
@@ -49,18 +51,24 @@ export class PeerCalls {
       this.#time.waitMs > 0 ? null : this.#time.spend(() => this.#answer(bytes));
   }
 
-  /** Registers the handler for a request type. The requests that it receives conform to the schema and size limits. */
-  serve<Request, Reply>(call: PeerCall<Request, Reply>, answer: (request: Request) => NoInfer<Reply>): void {
+  /**
+   * Registers the handler for a request type.
+   * @param answer gets a request that conforms to the schema and size limits, and the version of its sender.
+   */
+  serve<Request, Reply>(
+    call: PeerCall<Request, Reply>,
+    answer: (request: Request, senderVersion: string) => NoInfer<Reply>,
+  ): void {
     this.#servers.set(
       call.kind,
-      (request) => toStored(call.reply, answer(repair(call.request, request, LIMITS))),
+      (request, version) => toStored(call.reply, answer(repair(call.request, request, LIMITS), version)),
     );
   }
 
   /**
    * Sends one request.
    * @param name the recipient, which may be this member.
-   * @returns undefined if there is no answer.
+   * @returns undefined if there is no answer, or if the member runs an unsupported release.
    */
   async ask<Request, Reply>(
     name: string,
@@ -89,9 +97,16 @@ export class PeerCalls {
       else serf.extension.ask(member, bytes, done);
     });
     await waitAtMost(this.#clock, answered, limitMs);
-    return reply && (call.isOptional || isServed(call, reply))
-      ? repair(call.reply, reply, LIMITS)
-      : undefined;
+    if (!reply) return undefined;
+    const { agentVersion, isNotServed } = Object(reply);
+    if (!isSupported(versionIn(agentVersion))) return void this.#unsupported.add(member);
+    this.#unsupported.delete(member);
+    return call.isOptional || isNotServed !== true ? repair(call.reply, reply, LIMITS) : undefined;
+  }
+
+  /** True for HashiCorp's agents, and for a member whose last reply came from an unsupported release. */
+  isUnsupported(member: MemberRecord): boolean {
+    return !hasExtension(member) || this.#unsupported.has(member);
   }
 
   /**
@@ -115,17 +130,15 @@ export class PeerCalls {
 
   /** Answers only requests addressed to this member by name, because it may have taken over another's address. */
   #answer(bytes: Uint8Array): Uint8Array | null {
-    const { to, kind, request } = Object(decodeJson(bytes));
+    const { to, kind, request, agentVersion } = Object(decodeJson(bytes));
     if (to !== this.#serf.localMember().name) return null;
-    const reply = this.#servers.get(kind)?.(request) ?? { isNotServed: true };
+    const reply = this.#servers.get(kind)?.(request, versionIn(agentVersion)) ?? { isNotServed: true };
     return encodeText(JSON.stringify({ ...reply, agentVersion: RELEASE }));
   }
 }
 
-/** The previous release has no marker, and replies with `{}`. That is a real reply only if no field is required. */
-function isServed({ reply: schema }: PeerCall<unknown, unknown>, reply: unknown): boolean {
-  const fields = Object(reply);
-  return fields.isNotServed !== true && (Object.keys(fields).length > 0 || schema.required?.length === 0);
+function versionIn(field: unknown): string {
+  return repair(TEXT, field, LIMITS);
 }
 
 /** Retries an unanswered request once, because a busy member drops some requests. */

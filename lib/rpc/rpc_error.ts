@@ -8,8 +8,6 @@ export class RpcError extends Error {
   override readonly name = "RpcError";
   /** The body of the agent's reply, if the reply has one. */
   reply: unknown = undefined;
-  /** The version that introduced the command, or undefined if all agents support it. */
-  since: string | undefined = undefined;
 }
 
 /** The protocol's standard error messages. Clients can match on these exact strings (interfaces.md 3.2). */

@@ -1,2 +1,2 @@
-/** The commit of the last release, 1.11.6. Tests compare the program with it, and run both in one cluster. */
-export const RELEASED_COMMIT = "884fd8b2";
+/** The commit of the last release, 2.0.0. Tests compare the program with it, and run both in one cluster. */
+export const RELEASED_COMMIT = "6424003e";

@@ -18,7 +18,7 @@ Deno.test({
       const members = [
         { ...first, name: "one", tags: { say: 'a "b" \\', empty: "" }, copies: copy("drained") },
         { ...second, name: "two", tags: { empty: "x", note: LONG }, copies: copy("failing") },
-        { ...third, name: "three", tags: {}, version: "1.11.6" },
+        { ...third, name: "three", tags: {}, version: "2.0.0" },
       ];
       Object.assign(source.example.report, { members });
       Object.assign(source.example.diagnosis, { findings: [] });
@@ -60,7 +60,7 @@ async function findByTag(page: Page): Promise<void> {
 
 async function findShownWords(page: Page): Promise<void> {
   for (
-    const [word, name] of [["drained", "one"], ["shop failing", "two"], ["1.11.6", "three"], ["note", "two"]]
+    const [word, name] of [["drained", "one"], ["shop failing", "two"], ["2.0.0", "three"], ["note", "two"]]
   ) {
     await page.getByRole("searchbox").fill(word);
     await untilRows(page, [name]);

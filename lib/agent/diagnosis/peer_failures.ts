@@ -2,7 +2,7 @@
 import { setNewest } from "../../base/newest_entries.ts";
 import type { Clock } from "../../base/ports.ts";
 import { repair } from "../../base/schema.ts";
-import { type AgentReport, type FailedMember, MEMBER, type MemberReport } from "../../report/report.ts";
+import { type AgentReport, MEMBER, type MemberReport } from "../../report/report.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
 
@@ -38,9 +38,7 @@ export class PeerFailures {
   }
 
   onReport(peer: string, report: AgentReport): void {
-    // The previous release lists only the members whose links it has tested, and without their tags.
-    const failed: readonly FailedMember[] = report.failedMembers ??
-      report.members.filter(({ status }) => status === "failed");
+    const { failedMembers: failed = [] } = report;
     const members = failed.filter(({ name }) => this.#isUnknown(name)).map((member): MemberReport => ({
       ...repair(MEMBER, {}),
       ...member,

@@ -40,7 +40,7 @@ export function rollOutChanges(
     const agent = await requireSupportedAgent(client, "Error querying agent");
     // A version stands for its payload. The other hosts must have the same one.
     const version = agent.deployed?.find((each) => each.name === name)?.version ?? "";
-    await announce(client, agent, { ...readRequest(context), name, payload: encodeText(version) });
+    await announce(client, { ...readRequest(context), name, payload: encodeText(version) });
     const run = await sharedRun(context, client, name);
     const base = {
       ...readRequest(context),

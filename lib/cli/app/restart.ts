@@ -27,7 +27,8 @@ export function restart(context: CommandContext, name: string): Promise<number> 
   parseAppName(name);
   return withClient(context, async (client) => {
     const asked = { ...readRequest(context), name };
-    await announce(client, await requireSupportedAgent(client, "Error querying agent"), asked);
+    await requireSupportedAgent(client, "Error querying agent");
+    await announce(client, asked);
     const { run, selection } = await planRestart(context, client, name);
     const verb = asked.dryRun ? "Would restart" : "Restarting";
     result.say(printable`${verb} ${name} ${versionText(run)} on ${listNames(selection.targets)}`);

@@ -121,6 +121,10 @@ export class Fleet implements LeaseChannel {
     return new Map([...tags, ...told === undefined ? tagsOf(repaired) : Object.entries(told)]);
   }
 
+  isUnsupported(member: MemberRecord): boolean {
+    return this.#cluster.calls.isUnsupported(member);
+  }
+
   drainsOf(member: string): readonly string[] {
     return this.facts.get(member)?.drains ?? [];
   }

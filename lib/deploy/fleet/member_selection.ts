@@ -137,11 +137,15 @@ export function memberWithNewerValue({ facts }: Fleet, own: RetainedEntry | unde
 }
 
 /** Groups the members that cannot take part by reason. */
-export function absentOf({ facts }: Fleet, members: readonly MemberRecord[]): Absent {
+export function absentOf(fleet: Fleet, members: readonly MemberRecord[]): Absent {
+  const { facts } = fleet;
+  const unheard = members.filter(({ name, status }) => status === MemberStatus.alive && !facts.has(name));
   return {
     down: namesOf(members.filter(({ status }) => status === MemberStatus.failed)),
-    silent: namesOf(members.filter((member) => isCallable(member) && !facts.has(member.name))),
-    older: namesOf(members.filter((member) => member.status === MemberStatus.alive && !hasExtension(member))),
+    silent: namesOf(unheard.filter((member) => !fleet.isUnsupported(member))),
+    older: namesOf(
+      members.filter((member) => member.status === MemberStatus.alive && fleet.isUnsupported(member)),
+    ),
     left: namesOf(members.filter((member) => hasLeft(member) || facts.get(member.name)?.isLeaving)),
   };
 }

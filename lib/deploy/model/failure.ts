@@ -22,7 +22,7 @@ export interface Failure {
 
 const TEXT_LENGTH_MAX = 512;
 
-/** The previous release and records/migrations.ts match these texts, so don't reword them. */
+/** records/migrations.ts matches these texts in stored runs, so don't reword them. */
 export const FIXED_TEXTS = {
   ended: "the agent has ended during the run",
   away: "it has not returned from its restart",

@@ -1,6 +1,4 @@
-/**
- * Stores the fields of a run that belong in `SNAPSHOT.extra`, where the previous release looks for them too.
- */
+/** Stores the fields of a run that belong in `SNAPSHOT.extra`. */
 import { listOf, NUMBER, objectOf, toStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { RUNS_MAX } from "./marked_runs.ts";

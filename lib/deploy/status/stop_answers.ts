@@ -1,5 +1,4 @@
 /** Answers the requests that stop rollouts. They come from `serf rollout -stop`, and from rollbacks. */
-import { CAPABILITY } from "../../peers/capability.ts";
 import { isCallable } from "../../peers/roster.ts";
 import { SENDER_LENGTH_MAX } from "../../retained/entry.ts";
 import type { Host } from "../host/host.ts";
@@ -48,12 +47,7 @@ export class StopAnswers {
   #stop(request: StopRequest): StopReply {
     const { name, kill, by, from, sparesWaiting, spared, ticket } = request;
     const requester = requesterText({ by: userOf(by), from: from.slice(0, SENDER_LENGTH_MAX) });
-    // The previous release sends no ticket.
-    const beforeMs = ticket === undefined
-      ? Infinity
-      : ticket.process === this.#process
-      ? ticket.atMs
-      : -Infinity;
+    const beforeMs = ticket.process === this.#process ? ticket.atMs : -Infinity;
     const stopped = this.#leader.stop(
       { ...request, why: `It was stopped ${requester}`, beforeMs },
       sparesWaiting,
@@ -67,7 +61,7 @@ export class StopAnswers {
     const runs = kill ? this.#state.runs.all.filter((run) => run.request.name === name && isMeant(run)) : [];
     for (const run of runs) run.kill(failureOf(`${FIXED_TEXTS.killed} ${requester}`, "killed"));
     this.#host.handlers.startAll();
-    return { capability: CAPABILITY, ...stopped, hasKilled: runs.length > 0, away };
+    return { ...stopped, hasKilled: runs.length > 0, away };
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Finds agents whose clock, timing settings or release differ from the rest of the cluster. */
-import { isBefore, OLDEST_SUPPORTED } from "../../version.ts";
+import { isSupported, OLDEST_SUPPORTED } from "../../version.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { type Difference, findDifference } from "../difference.ts";
 import type { Finding } from "../finding.ts";
@@ -115,7 +115,7 @@ function evidenceOf(timing: Timing, reports: readonly AgentReport[]): string[] {
 /** Finds agents whose release is too old to share a cluster with this one. */
 export function unsupportedVersions({ reports }: ReportIndex): Finding[] {
   // The report that the client builds for a HashiCorp agent has no version.
-  const old = reports.filter(({ version }) => version !== "" && isBefore(version, OLDEST_SUPPORTED));
+  const old = reports.filter(({ version }) => version !== "" && !isSupported(version));
   if (old.length === 0) return [];
   const namesOf = (some: readonly AgentReport[]) => some.map(({ name }) => name).sort();
   return [{

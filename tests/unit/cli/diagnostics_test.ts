@@ -222,7 +222,7 @@ Deno.test("doctor qualifies its all-clear if there are notes, the diagnosis was 
     [{ version: RELEASE, notes: ["Pings were lost."] }, 0, /^There may be a problem\.\nPings were lost\.\n$/],
     [{ version: RELEASE, isIncomplete: true, unchecked: "Why." }, 3, /^The check was cut short\.\nWhy\.\n$/],
     [
-      { version: "1.11.6", unchecked: "More." },
+      { version: "2.0.0", unchecked: "More." },
       0,
       /cannot find all problems\. For a full check, .* More\.\n$/,
     ],
