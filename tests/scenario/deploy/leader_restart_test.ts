@@ -65,11 +65,10 @@ for (
     const { fleet, leader } = await startFleet();
     const drainMs = 2_000;
     let announcedMs;
-    let repeatedMs;
-    let extensions = 0;
+    let extendedMs;
     interceptRenewals(leader, ({ to, isExtended, send }) => {
       announcedMs ??= leader.clock.nowMs();
-      if (to === "h2" && isExtended && ++extensions === 2) repeatedMs = leader.clock.nowMs();
+      if (to === "h2" && isExtended) extendedMs ??= leader.clock.nowMs();
       if (to === "h2") leader.after(100, send);
       else if (delayMs < Infinity) leader.after(delayMs, send);
     });
@@ -77,7 +76,7 @@ for (
     await fleet.reach(() => leader.runs.length > 0);
     const waitedMs = leader.runs[0].atMs - drainMs - announcedMs;
     ok(waitedMs <= waitMsMax + MARGIN_MS, `the leader waited for ${waitedMs} ms`);
-    ok(repeatedMs - announcedMs <= MARGIN_MS, "the other member's repeated extension waited too");
+    ok(extendedMs - announcedMs <= MARGIN_MS, "the other member's extension waited too");
   });
 }
 

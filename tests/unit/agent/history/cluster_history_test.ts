@@ -1,4 +1,5 @@
 /** What several agents write down, asked for and told as `serf history` does it. */
+import { decodeJson } from "../../../../lib/wire/json.ts";
 import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
 import { AgentHistory } from "../../../../lib/agent/history/agent_history.ts";
 import { findClusterHistory } from "../../../../lib/agent/history/cluster_history.ts";
@@ -30,7 +31,7 @@ function cluster(size: number) {
     localMember: () => members[0],
     members: () => members,
     ask(name: string, request: Uint8Array, _ms: number, done: (ms: number, answer?: Uint8Array) => void) {
-      const answer = agents[Number(name.slice(1))]!.answer(request)!;
+      const answer = agents[Number(name.slice(1))]!.answer(decodeJson(request).history)!;
       ok(answer.length <= ANSWER_BYTES_MAX);
       done(0, answer);
     },
