@@ -84,7 +84,7 @@ export class ScriptQueue {
   readonly starting: { readonly run: ScriptRun; undo: () => void }[] = [];
   /** True while runs restored after a restart are waiting for the agent to serve RPC requests. */
   isPaused = false;
-  // `EventHandlers` limits the total size of all queues.
+  // `RunQueues` limits the total size of all queues.
   readonly #waiting: ScriptRun[] = [];
   #bytes = 0;
 
@@ -168,4 +168,9 @@ export function nextSerialQueue(queues: Iterable<ScriptQueue>): ScriptQueue | un
 function bytesOf(event: SerfEvent): number {
   if (event.type !== "user" && event.type !== "query") return RUN_BYTES + event.members.length * MEMBER_BYTES;
   return RUN_BYTES + event.name.length * CHAR_BYTES + (event.payload?.length ?? 0);
+}
+
+/** If the event is a query, tells Serf that this script will not respond. Has no effect after a response. */
+export function releaseQuery(event: SerfEvent): void {
+  if (event.type === "query") event.release();
 }
