@@ -103,12 +103,13 @@ export class StateFile {
   /**
    * Writes and syncs any remaining records, then closes the file. Returns without waiting, and leaves no timer armed.
    * Idempotent.
+   * @param done called with the result of the last write, unless the file was already closed.
    */
-  close(): void {
+  close(done: Synced = () => {}): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#nextReplaceMs = -Infinity;
-    this.#syncs.push(() => this.#storage.close());
+    this.#syncs.push(() => this.#storage.close(), done);
     this.#continue();
   }
 

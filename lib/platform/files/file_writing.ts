@@ -136,15 +136,30 @@ export async function replaceFile(
   return file;
 }
 
-/** Overwrites a file, or writes to a pipe or a device. */
+/** Overwrites a text file, or writes to a pipe or a device. */
 export async function writeInPlace(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   // Without `read`, opening a pipe would block until another process reads it.
   const file = await openNamed(disk, path, { read: true, write: true });
   try {
+    const { isFile, size } = await file.stat();
+    if (isFile && bytes.length > size) await reserve(disk, path, size, bytes.length);
     await writeAll(file, bytes);
-    if (!(await file.stat()).isFile) return;
+    if (!isFile) return;
     await file.truncate(bytes.length);
     await file.sync();
+  } finally {
+    file.close();
+  }
+}
+
+/** Pads a text file with newlines, so that a full disk is noticed before any of the old text is overwritten. */
+async function reserve(disk: Disk, path: string, size: number, newSize: number): Promise<void> {
+  const file = await openNamed(disk, path, { read: true, append: true });
+  try {
+    await writeAll(file, new Uint8Array(newSize - size).fill(0x0a));
+  } catch (error) {
+    await file.truncate(size).catch(ignore);
+    throw error;
   } finally {
     file.close();
   }

@@ -82,6 +82,7 @@ export class EventLog {
   #saveTime: (lTime: LamportTime) => void = () => {};
   /** The file that records which events were delivered. Undefined if there is no snapshot. */
   #file: PositionFile | undefined = undefined;
+  #recovery: Recovery | undefined = undefined;
   /** Returns the member names remembered from the previous run. */
   #remembered = (): ReadonlySet<string> | undefined => undefined;
   readonly #engine: SerfEngine;
@@ -121,6 +122,7 @@ export class EventLog {
     const toSnapshot = (lTime: LamportTime) => recovery.onEventTime(lTime);
     const file = storage && new PositionFile(this.#engine, this.#parts, storage, earlier, toSnapshot);
     this.#file = file;
+    this.#recovery = recovery;
     this.#saveTime = file ? (lTime) => file.onTime(lTime) : toSnapshot;
     gaps.onReported = (log) => file?.onLog(log);
     this.intake.onSkipped = gaps.onReported;
@@ -301,7 +303,8 @@ export class EventLog {
   stop(): void {
     const { delivery, store, gaps, spreader, fetcher } = this.#parts;
     delivery.flush();
-    for (const part of [this.sender, store, gaps, spreader, fetcher, this.#file]) part?.stop();
+    for (const part of [this.sender, store, gaps, spreader, fetcher]) part.stop();
+    this.#file?.stop(this.#recovery!.holdOpen());
   }
 
   #noteSkip(): void {

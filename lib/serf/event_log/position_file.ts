@@ -82,7 +82,7 @@ export class PositionFile implements EventJournal {
 
   /**
    * @param onSaved called with the saved Lamport time once the position file is on disk. The snapshot waits for this
-   *   call to avoid getting ahead of the position file. Only a snapshot written by a standard member can be ahead.
+   *   call, because the next start rejects a position file that is behind the snapshot, along with its records.
    */
   constructor(
     engine: SerfEngine,
@@ -147,13 +147,16 @@ export class PositionFile implements EventJournal {
     this.#changed();
   }
 
-  /** Writes any pending changes and closes the file. */
-  stop(): void {
+  /** Writes any pending changes and closes the file. @param done called when the last write has ended or failed. */
+  stop(done: () => void = () => {}): void {
     this.#isStopped = true;
     this.#write();
     for (const timer of [this.#heartbeat, this.#syncPause]) this.#engine.clock.disarm(timer);
-    this.#file.close();
-    this.#onSaved(this.#clock);
+    const lTime = this.#clock;
+    this.#file.close((error) => {
+      if (error === undefined) this.#onSaved(lTime);
+      done();
+    });
   }
 
   #onTaken(log: SenderLog, number: number): void {
@@ -195,9 +198,9 @@ export class PositionFile implements EventJournal {
     const lTime = this.#clock;
     this.#isSyncing = true;
     this.#isSynced = true;
-    this.#file.sync(() => {
+    this.#file.sync((error) => {
       this.#isSyncing = false;
-      this.#onSaved(lTime);
+      if (error === undefined) this.#onSaved(lTime);
     });
   }
 
@@ -260,6 +263,8 @@ export class PositionFile implements EventJournal {
     if (this.#hasFailed === (error !== undefined)) return;
     this.#hasFailed = error !== undefined;
     if (error === undefined) {
+      // The next sync lets the snapshot catch up.
+      this.#changed();
       return logger.log(LogLevel.info, "serf: User event positions are being saved again");
     }
     const text = `Failed to save user event positions: ${error.message}`;

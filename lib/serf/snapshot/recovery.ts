@@ -103,6 +103,11 @@ export class Recovery {
     this.#snapshot.onUserEvent(lTime);
   }
 
+  /** See {@linkcode Snapshot.holdOpen}. */
+  holdOpen(): () => void {
+    return this.#snapshot.holdOpen();
+  }
+
   /** Records in the snapshot that the local node is leaving, and stops trying to rejoin. */
   leave(): void {
     this.#rejoiner.stop();

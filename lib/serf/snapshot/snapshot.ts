@@ -82,6 +82,7 @@ export class Snapshot {
   #hasLeft = false;
   readonly #earlierRunLeft: boolean;
   #isStopped = false;
+  #isHeldOpen = false;
   #fault: SnapshotFault | undefined = undefined;
 
   /** Reads the snapshot left by the previous run. Writes nothing until {@linkcode start} is called. */
@@ -189,7 +190,7 @@ export class Snapshot {
   }
 
   onUserEvent(lTime: LamportTime): void {
-    if (this.#isStopped) return;
+    if (this.#isStopped && !this.#isHeldOpen) return;
     if (!this.#engine.eventClock.isLater(lTime, this.#state.eventClock)) return;
     this.#state.eventClock = lTime;
     this.#append(clockLine("event-clock", lTime));
@@ -218,7 +219,20 @@ export class Snapshot {
     this.#engine.memberClock.onAdvanced = undefined;
     this.#engine.clock.disarm(this.#clockTimer);
     this.#recordClock();
-    this.#file.close();
+    if (this.#isHeldOpen) this.#file.flush();
+    else this.#file.close();
+  }
+
+  /**
+   * Keeps the file open beyond {@linkcode stop} for {@linkcode onUserEvent}, whose last call waits for another file.
+   * @returns the function that ends the hold.
+   */
+  holdOpen(): () => void {
+    this.#isHeldOpen = true;
+    return () => {
+      this.#isHeldOpen = false;
+      if (this.#isStopped) this.#file.close();
+    };
   }
 
   #onClockTimer(): void {

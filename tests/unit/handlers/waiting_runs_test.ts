@@ -60,6 +60,12 @@ class Life {
     return this.platform.disks.get("/s.events")!;
   }
 
+  /** The Lamport time of the last user event, according to the snapshot on disk. */
+  get snapshotEventTime(): number {
+    const text = new TextDecoder().decode(this.platform.disks.get("/s")!.content);
+    return Number([...text.matchAll(/^event-clock: (\d+)$/gm)].at(-1)?.[1] ?? 0);
+  }
+
   /** The inputs of the running scripts. */
   get running(): string[] {
     return this.platform.scripts.map(({ input }) => input.trim());
@@ -178,6 +184,50 @@ Deno.test("a run that cannot be recorded starts with a warning: after 5 s on a s
   await pass(life.platform, 50);
   deepEqual(life.running, ["1", "2"]);
   match(life.logged(/could not record that on disk/).at(-1)!, /no space left on device/);
+});
+
+for (const [end, passedMs] of [["stop", 0], ["stop", 2_000], ["kill", 2_000], ["leave", 2_000]] as const) {
+  Deno.test(`saved events survive a ${end}, ${passedMs} ms after the events file ran out of room`, async () => {
+    const first = await Life.start(X);
+    await first.send(numbers(5));
+    await pass(first.platform, 2_000);
+    first.disk.capacityBytes = first.disk.content.length + 10;
+    first.agent.userEvent("deploy", encodeText("unsaved"), false);
+    if (passedMs > 0) await pass(first.platform, passedMs);
+    const disks = await first[end]();
+    ok(first.disk.faults > 0);
+    first.disk.repair();
+    const second = await Life.start(X, disks);
+    deepEqual(await second.drain(), numbers(4, 1));
+    deepEqual(second.logged(/Dropped|older than the snapshot/), []);
+  });
+}
+
+for (const fate of ["completes", "never ends"]) {
+  Deno.test(`the snapshot's last event time waits for a slow write of the events file that ${fate}`, async () => {
+    const first = await Life.start(X);
+    await first.send(numbers(3));
+    await pass(first.platform, 2_000);
+    const before = first.snapshotEventTime;
+    first.disk.stall();
+    await first.send(["3"]);
+    first.stop();
+    equal(first.snapshotEventTime, before);
+    if (fate === "completes") first.disk.resume();
+    equal(first.snapshotEventTime > before, fate === "completes");
+    deepEqual(await (await Life.start(X, first.kill())).drain(), numbers(fate === "completes" ? 3 : 2, 1));
+  });
+}
+
+Deno.test("the snapshot's event time catches up once the events file has room again", async () => {
+  const life = await Life.start(X);
+  life.disk.capacityBytes = 0;
+  await life.send(["0"]);
+  await pass(life.platform, 2_000);
+  equal(life.snapshotEventTime, 0);
+  life.disk.repair();
+  await pass(life.platform, 32_000);
+  ok(life.snapshotEventTime > 0);
 });
 
 Deno.test("a run that is still waiting for the disk at shutdown starts after the restart", async () => {
