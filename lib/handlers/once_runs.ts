@@ -96,7 +96,7 @@ export class OnceRuns {
 }
 
 function isSureToRun({ handler: { onlyIf, prepare }, gate }: ScriptRun): boolean {
-  return onlyIf === undefined && prepare === undefined && (gate?.admission ?? "start") === "start";
+  return onlyIf === undefined && prepare === undefined && (gate?.isOpen ?? true);
 }
 
 /**

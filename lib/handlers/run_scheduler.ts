@@ -90,9 +90,7 @@ export class RunScheduler {
     while (!this.#isClosed && queue.canStart) {
       if (isSerial(queue.waiting[0]!)) return this.#startNextSerial();
       const { gate, watcher } = queue.waiting[0]!;
-      const admission = gate !== undefined && gate.admission !== "start"
-        ? gate.admission
-        : watcher?.admit() ?? "start";
+      const admission = gate?.isOpen === false ? "wait" : watcher?.admit() ?? "start";
       if (admission === "wait") return;
       const run = queue.take();
       const start = { run, undo: () => {} };

@@ -65,8 +65,8 @@ export interface ScriptRun {
   readonly watcher?: RunWatcher | undefined;
   /** Identifies a `once` run for a user event to other members. See once_runs.ts. */
   readonly onceKey?: string | undefined;
-  /** For a `once` run that another member may have taken: `wait` until that is known. */
-  readonly gate?: { admission: Admission };
+  /** For a `once` run that another member may have taken. The run waits until it is known that none did. */
+  readonly gate?: { isOpen: boolean };
   /** Tags that the script sees in addition to the node's current tags. */
   readonly tags?: ReadonlyMap<string, string>;
   /** True for a rollout or a catch-up, which may take minutes. */
@@ -129,6 +129,15 @@ export class ScriptQueue {
   take(): ScriptRun {
     const run = this.#waiting.shift()!;
     this.#bytes -= bytesOf(run.event);
+    return run;
+  }
+
+  /** Removes the queued run that has this gate, if there is one. */
+  takeGated(gate: NonNullable<ScriptRun["gate"]>): ScriptRun | undefined {
+    const index = this.#waiting.findIndex((run) => run.gate === gate);
+    if (index < 0) return undefined;
+    const [run] = this.#waiting.splice(index, 1);
+    this.#bytes -= bytesOf(run!.event);
     return run;
   }
 

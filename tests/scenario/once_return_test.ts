@@ -68,6 +68,26 @@ Deno.test("once: the substitute remembers its jobs across its own restart", asyn
   deepEqual(ran(), JOBS);
 });
 
+Deno.test("once: skipped jobs stay skipped if the agent restarts while an earlier job is running", async () => {
+  const { site, send, ran } = await form(3, ["n1", "n2"]);
+  const [away, substitute] = site.others;
+  away.notifyEnd = "never";
+  for (const job of JOBS) {
+    site.seedHost.agent.userEvent("backup", new TextEncoder().encode(`early ${job}`), false);
+  }
+  await site.pass(3_000);
+  await site.leave(away);
+  await send();
+  site.start(away);
+  await site.pass(60_000);
+  ok(away.log.includes("Skipping"));
+  ok(away.agent.handlers.runningCount > 0);
+  away.notifyEnd = substitute.notifyEnd;
+  site.restart(away);
+  await site.pass(60_000);
+  deepEqual(ran().filter((job) => JOBS.includes(job)), JOBS);
+});
+
 // DEPLOY serves as a script that can fail or hang.
 for (const option of ["only_if", "prepare"]) {
   for (const [outcome, deployEnd] of [["fails", "failed"], ["has not ended", "never"]]) {
