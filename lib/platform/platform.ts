@@ -182,7 +182,7 @@ export interface ScriptOptions {
   readonly abort?: AbortSignal;
   /** Called with the process ID of the shell, as soon as it has started. */
   onStart?(pid: number): void;
-  /** Called once the script is sure to run. Until then, it doesn't start if this process ends. */
+  /** Called once the script is sure to run. Until then, it doesn't start if this process is killed. */
   onReleased?(): void;
   /** True to keep the script out of every command line, where `pgrep -f` would find it. No effect on Windows. */
   readonly isUnlisted?: boolean;

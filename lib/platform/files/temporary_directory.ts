@@ -55,7 +55,7 @@ export async function removeAbandonedDirectories(): Promise<string[]> {
 }
 
 /** Where `Deno.makeTempDir` creates directories. */
-function systemTemporaryPath(): string {
+export function systemTemporaryPath(): string {
   const names = Deno.build.os === "windows" ? ["TMP", "TEMP", "USERPROFILE"] : ["TMPDIR"];
   return names.map((name) => Deno.env.get(name)).find((path) => path) ?? "/tmp";
 }

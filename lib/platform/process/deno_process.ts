@@ -6,6 +6,7 @@ import { startFailureText } from "../go_errors.ts";
 import type { ScriptOptions, ScriptResult } from "../platform.ts";
 import { deliveryOf, type InputDelivery } from "./input_delivery.ts";
 import { restoreOpenFiles } from "./open_files.ts";
+import { trackInput } from "./pending_inputs.ts";
 import { endProcessGroup } from "./process_group.ts";
 import { ScriptInput, ScriptOutput } from "./script_pipes.ts";
 import { childDirectory, fromStartDirectory } from "../files/working_directory.ts";
@@ -49,8 +50,8 @@ async function run(script: string, options: ScriptOptions, delivery: InputDelive
     ? start(UNLISTED.script, { ...env, [UNLISTED.variable]: script }, hasErrorPipe, delivery.prelude)
     : start(script, env, hasErrorPipe, delivery.prelude);
   options.onStart?.(child.pid);
-  const input = new ScriptInput(child.stdin, delivery.piped);
-  if (delivery.isGated) void input.written.then(options.onReleased);
+  const input = new ScriptInput(child.stdin, delivery.prepare());
+  if (delivery.isGated) trackInput(input.written.then(options.onReleased));
   else options.onReleased?.();
   const output = new ScriptOutput(script, [
     [child.stdout, onOutput],

@@ -1,8 +1,8 @@
 /** Lets the program finish writing to its scripts before it exits. A script that gets no input doesn't start. */
 import { within } from "../waiting.ts";
 
-/** A write that fits into the pipe ends at once. A longer one ends only if the script reads. */
-const WAIT_MS_MAX = 200;
+/** The writes normally end at once. They take longer on an overloaded host, or if a long input needs a slow disk. */
+const WAIT_MS_MAX = 5_000;
 
 const pending = new Set<Promise<unknown>>();
 

@@ -1,7 +1,6 @@
 /** Writes to a script's standard input and reads its output. */
 import { systemErrorText } from "../go_errors.ts";
 import { pause, within } from "../waiting.ts";
-import { trackInput } from "./pending_inputs.ts";
 
 /** The capacity of a pipe. Many scripts do not read their input. That is not an error if the input fits into the pipe. */
 const PIPE_BYTES = 65_536;
@@ -14,15 +13,11 @@ export class ScriptInput {
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
   readonly #outcome: Promise<string | undefined>;
 
-  constructor(stream: WritableStream<Uint8Array>, bytes: Uint8Array) {
+  /** @param input never rejects. */
+  constructor(stream: WritableStream<Uint8Array>, input: Promise<Uint8Array>) {
     this.#writer = stream.getWriter();
     this.#writer.closed.catch(() => {});
-    // Deno 2.4 reports a failed write only when the stream is closed.
-    this.#outcome = Promise.all([this.#writer.write(bytes), this.#writer.close()])
-      .then(() => undefined, (error: unknown) => {
-        return bytes.length <= PIPE_BYTES ? undefined : `write |1: ${systemErrorText(error)}`;
-      });
-    trackInput(this.#outcome);
+    this.#outcome = input.then((bytes) => this.#write(bytes));
   }
 
   /** Resolves when the write has ended or failed. */
@@ -35,6 +30,16 @@ export class ScriptInput {
     const failure = await within(INPUT_GRACE_MS, this.#outcome, "write |1: broken pipe");
     this.#writer.abort().catch(() => {});
     return failure;
+  }
+
+  async #write(bytes: Uint8Array): Promise<string | undefined> {
+    try {
+      // Deno 2.4 reports a failed write only when the stream is closed.
+      await Promise.all([this.#writer.write(bytes), this.#writer.close()]);
+      return undefined;
+    } catch (error) {
+      return bytes.length <= PIPE_BYTES ? undefined : `write |1: ${systemErrorText(error)}`;
+    }
   }
 }
 

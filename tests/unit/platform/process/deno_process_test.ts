@@ -238,7 +238,7 @@ testShell("runScript() gives an aborted script time to exit by itself", async ()
 });
 
 testShell("runScript() passes exactly its input, whatever the size and the bytes", async () => {
-  for (const length of [1, 65_535, 65_536, 300_000]) {
+  for (const length of [1, 4_095, 4_096, 65_535, 65_536, 300_000]) {
     const input = Uint8Array.from({ length }, (_, index) => (index + 10) % 256);
     const { output } = await run("cksum", input);
     const child = new Deno.Command("cksum", { stdin: "piped", stdout: "piped" }).spawn();
@@ -251,6 +251,44 @@ testShell("a script does not start if its input ends before the first byte", asy
   const { prelude } = deliveryOf(encodeText("v1\n"));
   const { stdout } = await new Deno.Command("/bin/sh", { args: ["-c", `${prelude}echo started`] }).output();
   equal(stdout.length, 0);
+});
+
+/**
+ * Delivers an input that the smallest pipe cannot hold to a script that counts it, and then lists a temporary directory.
+ * @param directoriesIn given that directory, returns those in which the input may be stored.
+ * @param isKilled true if the agent dies just before it releases the script.
+ * @returns the words that the script printed, and the files that are left.
+ */
+async function deliverLong(directoriesIn: (directory: string) => string[], isKilled = false) {
+  const directory = await Deno.makeTempDir({ prefix: "it's " });
+  const delivery = deliveryOf(new Uint8Array(4_096), () => directoriesIn(directory));
+  const args = ["-c", `${delivery.prelude}wc -c; ls`];
+  const child = new Deno.Command("/bin/sh", { args, cwd: directory, stdin: "piped", stdout: "piped" })
+    .spawn();
+  const piped = await delivery.prepare();
+  await ReadableStream.from(isKilled ? [] : [piped]).pipeTo(child.stdin);
+  const printed = new TextDecoder().decode((await child.output()).stdout).match(/\S+/g) ?? [];
+  const left = [...Deno.readDirSync(directory)];
+  await Deno.remove(directory, { recursive: true });
+  return { fitsPipe: piped.length <= 4_096, printed: [...printed], left };
+}
+
+testShell("a long input comes from a file that is deleted before the script starts", async () => {
+  const whole = { fitsPipe: true, printed: ["4096"], left: [] };
+  deepEqual(await deliverLong((directory) => [directory]), whole);
+  deepEqual(await deliverLong((directory) => [`${directory}/missing`, directory]), whole);
+});
+
+testShell(
+  "if the agent dies while it stores a long input, the file is deleted and the script does not start",
+  async () => {
+    deepEqual(await deliverLong((directory) => [directory], true), { fitsPipe: true, printed: [], left: [] });
+  },
+);
+
+testShell("a long input comes through the pipe if no directory is writable", async () => {
+  const whole = { fitsPipe: false, printed: ["4096"], left: [] };
+  deepEqual(await deliverLong((directory) => [`${directory}/missing`]), whole);
 });
 
 Deno.test({
