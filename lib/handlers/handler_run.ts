@@ -16,7 +16,7 @@ import { OutputTail } from "../support/output_tail.ts";
 import { type RequiredSigners, UNKNOWN_SIGNERS } from "./handler_successor.ts";
 import { prepareFailure, UNVERIFIED_TEXT } from "./prepare_failure.ts";
 import { scriptInput, type TaggedNode } from "./script_input.ts";
-import type { RunEnd, ScriptRun } from "./script_queue.ts";
+import { type RunEnd, type ScriptRun, STOPPED_TEXT } from "./script_queue.ts";
 import { runScriptFor, type Script, type ScriptOutcome, type ScriptWatcher } from "./script_runner.ts";
 import { SignatureError } from "./signatures/signature_error.ts";
 import { type VerificationPlatform, verifyVersion } from "./signatures/verification.ts";
@@ -33,6 +33,8 @@ export interface RunContext {
   readonly logger: Logger;
   self(): TaggedNode;
   isStopped(): boolean;
+  /** Called once the handler's own script has a shell, which may still be waiting for its input. */
+  onSpawned(run: ScriptRun): void;
   /** Called once the handler's own script is sure to run. */
   onBegun(run: ScriptRun): void;
   /** The signers file that the current configuration requires for this run, if any. */
@@ -53,10 +55,17 @@ export async function runHandler(context: RunContext, run: ScriptRun): Promise<H
     const preparation = await prepare(context, run);
     if (preparation.failure !== "") return preparation;
   }
+  // The agent stopped during an earlier step, and its next start will report that the script did not run.
+  if (context.isStopped()) {
+    return {
+      ...withoutCommand(STOPPED_TEXT),
+      end: { failure: STOPPED_TEXT, lines: () => [], hasNotBegun: true },
+    };
+  }
   const outcome = await runCommand(
     context,
     run,
-    { ...handler, onReleased: () => context.onBegun(run) },
+    { ...handler, onSpawned: () => context.onSpawned(run), onReleased: () => context.onBegun(run) },
     watcher,
   );
   const isRestarting = handler.restarts !== undefined && outcome.failure === "" && !outcome.hasDeclined;

@@ -7,7 +7,7 @@ import type { HandlerList } from "./handler_list.ts";
 import type { SavedEvents } from "./saved_events.ts";
 import type { SavedEvent } from "./saved_records.ts";
 import { commandOf } from "./script_names.ts";
-import { releaseQuery, ScriptQueue, type ScriptRun } from "./script_queue.ts";
+import { releaseQuery, ScriptQueue, type ScriptRun, STOPPED_TEXT } from "./script_queue.ts";
 import { ScriptStats } from "./script_stats.ts";
 
 /**
@@ -18,7 +18,7 @@ const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 
 const DROP_TEXTS = {
   removed: "a reload has removed the handler",
-  ended: "the agent is shutting down",
+  ended: STOPPED_TEXT,
   full: "too many events are queued for the handler",
 };
 

@@ -31,6 +31,8 @@ export class RunScheduler {
   readonly #parts: SchedulerParts;
   // The runs in progress, with their start times. At most `parallel` per script.
   readonly #runs = new Map<Promise<void>, number>();
+  // The runs in progress whose shells exist, but may still be waiting for their input.
+  readonly #spawned = new Set<ScriptRun>();
   #isSerialRunning = false;
   #isClosed = false;
   #isStopped = false;
@@ -42,6 +44,7 @@ export class RunScheduler {
       logger: parts.runLines,
       self: () => parts.cluster.localMember(),
       isStopped: () => this.#isStopped,
+      onSpawned: (run) => void this.#spawned.add(run),
       onBegun: (run) => this.#onBegun(run),
       signersOf: ({ handler }) => currentSigners(handler, parts.list.all),
     };
@@ -113,6 +116,8 @@ export class RunScheduler {
   close(): void {
     const { queues } = this.#parts;
     this.#isClosed = true;
+    // The process delivers their input before it exits, but by then the events file is closed.
+    for (const run of this.#spawned) this.#onBegun(run);
     for (const queue of queues.values()) {
       queue.undoStarts();
       // Drop everything except user events, so that query senders don't keep waiting for this agent.
@@ -167,6 +172,7 @@ export class RunScheduler {
     for (const [key, each] of holders) if (each.isIdle) queues.byScript.delete(key);
   }
 
+  /** Can be called twice for a run: when the agent closes, and when the run's input is written. */
   #onBegun(run: ScriptRun): void {
     if (run.onceKey !== undefined && !this.#isStopped) {
       this.#parts.once.take(run.onceKey);
@@ -176,7 +182,8 @@ export class RunScheduler {
   }
 
   /** Records that a restart no longer has to report this run as interrupted. */
-  #endStart({ saved }: ScriptRun): void {
-    if (saved !== undefined && !this.#isStopped) this.#parts.saved?.onBegun(saved);
+  #endStart(run: ScriptRun): void {
+    this.#spawned.delete(run);
+    if (run.saved !== undefined && !this.#isStopped) this.#parts.saved?.onBegun(run.saved);
   }
 }

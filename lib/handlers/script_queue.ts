@@ -10,6 +10,9 @@ const MEMBER_BYTES = 256;
 /** Maximum number of UTF-8 bytes per UTF-16 code unit. */
 const CHAR_BYTES = 3;
 
+/** The failure of a run that the agent's shutdown kept from starting. */
+export const STOPPED_TEXT = "the agent is shutting down";
+
 export interface RunEnd {
   /** The error and the last line of output, such as `exit status 3: no room`. "" on success. */
   readonly failure: string;

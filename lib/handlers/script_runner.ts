@@ -30,6 +30,8 @@ export interface Script extends Pick<EventHandler, "script" | "timeoutMs" | "res
   readonly isCondition?: boolean;
   /** True for a `prepare` command, whose output is never sent as a query response. */
   readonly isPreparation?: boolean;
+  /** Called once the script's shell exists. From then on, the script runs unless the agent is killed. */
+  readonly onSpawned?: (() => void) | undefined;
   /** Called once the script is sure to run, even if the agent is killed. */
   readonly onReleased?: (() => void) | undefined;
 }
@@ -77,7 +79,7 @@ const QUIET_MS = 1_000;
  */
 export async function runScriptFor(
   event: SerfEvent,
-  { script, timeoutMs, restarts, isCondition = false, isPreparation = false, onReleased }: Script,
+  { script, timeoutMs, restarts, isCondition = false, isPreparation = false, onSpawned, onReleased }: Script,
   self: TaggedNode,
   platform: ScriptPlatform,
   logger: Logger,
@@ -113,7 +115,10 @@ export async function runScriptFor(
         watcher.onOutput?.(chunk);
       },
       abort: abort.signal,
-      onStart: (pid) => watcher.onStart?.(pid),
+      onStart: (pid) => {
+        onSpawned?.();
+        watcher.onStart?.(pid);
+      },
       onReleased: () => onReleased?.(),
       // A handler's own command stays visible, as with HashiCorp's agent.
       isUnlisted: isCondition || isPreparation,

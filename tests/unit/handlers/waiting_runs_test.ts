@@ -440,6 +440,37 @@ Deno.test("a run is reported, once, if the agent is killed before the handler's 
   }
 });
 
+for (const [end, count] of [["stop", 0], ["leave", 0], ["kill", 1]] as const) {
+  Deno.test(`a ${end} while a script's shell waits for its input reports ${count} dropped runs`, async () => {
+    const handlers = [{ command: "x", events: ["user"], once: true }];
+    const first = await Life.start(handlers);
+    const runScript = first.platform.runScript.bind(first.platform);
+    first.platform.runScript = (text, options) => {
+      options.onStart(1_000);
+      return runScript(text, { ...options, onReleased() {} });
+    };
+    await first.send(["0", "1"]);
+    const second = await Life.start(handlers, await first[end](), false);
+    equal(second.logged(/Dropped 1 run/).length, count);
+    equal(second.agent.handlers.once.taken.length, 1 - count);
+    second.agent.handlers.resume();
+    deepEqual(await second.drain(), ["1"]);
+  });
+}
+
+for (const option of ["only_if", "prepare"]) {
+  Deno.test(`a run that is reported as dropped does not start when its ${option} ends after the stop`, async () => {
+    const handlers = [{ command: "x", events: ["user"], [option]: "first" }];
+    const first = await Life.start(handlers);
+    await first.send(["v1"]);
+    const disks = first.stop();
+    first.platform.scripts[0].end();
+    await settle();
+    deepEqual(first.running, []);
+    equal((await Life.start(handlers, disks)).logged(/Dropped 1 run/).length, 1);
+  });
+}
+
 Deno.test("a shutdown without a snapshot counts the queued runs as dropped, including those waiting to be coalesced", async () => {
   const life = await Life.start(X, null);
   await life.send(numbers(10));
