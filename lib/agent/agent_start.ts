@@ -96,7 +96,7 @@ export async function startSerf(
             metrics,
             saveKeys: rotatedKeys === undefined
               ? keySaver(config, platform, disk)
-              : (keys, done) => void rotatedKeys.save(keys).then(() => done()),
+              : (keys, done) => void rotatedKeys.save(keys).then(() => done(), done),
           },
           onEvent,
           sharePort: (gossip) => port.around(gossip),

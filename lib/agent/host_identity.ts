@@ -11,6 +11,7 @@ import { objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Files } from "../platform/platform.ts";
 import type { EventJournal } from "../serf/event_log/position_file.ts";
 import type { ExtraFile } from "../support/extra_file.ts";
+import { CHECKS_SIGNATURE, hasSignature } from "../support/file_signature.ts";
 
 const KEY = "host";
 const IDENTITY = objectOf({ node: TEXT, machine: TEXT });
@@ -56,7 +57,9 @@ export class HostIdentity {
     }', so this host is a new member`;
     const effect = "Discarding that host's drains, check results, and missed or pending user events";
     logger.log(LogLevel.info, `agent: ${cause}. ${effect}, but keeping its deployment records`);
-    await this.#files.remove(`${snapshotPath}.checks`);
+    const path = `${snapshotPath}.checks`;
+    const content = new TextEncoder().encode(attempt(() => this.#files.readText(path)) ?? "");
+    if (hasSignature(content, CHECKS_SIGNATURE)) await this.#files.remove(path);
   }
 
   /**

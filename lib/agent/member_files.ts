@@ -54,7 +54,7 @@ export async function withMemberFiles<T>(
   const unread = snapshot === undefined ? [] : [snapshot.read()];
   const isUsable = snapshot !== undefined && isUsableSnapshot(snapshot, unread[0]!);
   const open = (suffix: string, loss: string) =>
-    isUsable ? openBeside(snapshot.path + suffix, loss, disk, logger) : undefined;
+    isUsable ? openBeside(snapshot.path, suffix, loss, disk, logger) : undefined;
   const forSerf = {
     storage: snapshot && { ...snapshot, read: () => unread.pop() ?? NO_BYTES },
     eventStorage: await open(".events", "User event positions"),
@@ -85,14 +85,15 @@ export async function withMemberFiles<T>(
  * for HashiCorp's agent may grant write access to the snapshot alone.
  */
 async function openBeside(
-  path: string,
+  snapshotPath: string,
+  suffix: string,
   loss: string,
   disk: DiskWatch,
   logger: Logger,
 ): Promise<Storage | undefined> {
   try {
-    // Restrict access, because these files contain event payloads.
-    return await disk.open(path, { mode: 0o600 });
+    // Restrict access, because these files contain event payloads. Each begins with a line such as `serf-events 1`.
+    return await disk.open(snapshotPath + suffix, { mode: 0o600, signature: `serf-${suffix.slice(1)} ` });
   } catch (error) {
     const advice = `User events may be lost on restart. ${stateFileAdvice(error)}`;
     logger.log(

@@ -11,6 +11,7 @@ import { Timer } from "../base/timer_heap.ts";
 import { DRAIN, SERVICE_CHECK } from "../report/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { DiskWatch, WatchedStorage } from "../support/disk_watch.ts";
+import { CHECKS_SIGNATURE } from "../support/file_signature.ts";
 import { stateFileAdvice } from "../support/storage_advice.ts";
 
 const REPORTED = { serviceChecks: listOf(SERVICE_CHECK), drainedAtMs: NUMBER, drains: listOf(DRAIN) };
@@ -57,7 +58,9 @@ export class CheckFile {
    * @param report returns the data to save.
    */
   async open(path: string, disk: Pick<DiskWatch, "open">, report: () => ChecksReport) {
-    const storage = await disk.open(path, { mode: 0o600 }).catch((error) => this.#onWritten(error));
+    const storage = await disk.open(path, { mode: 0o600, signature: CHECKS_SIGNATURE }).catch((error) =>
+      this.#onWritten(error)
+    );
     if (storage === undefined) return;
     const json = storage.size === 0
       ? {}

@@ -11,6 +11,7 @@ import { type FailedWrite, SLOW_WRITE_MS, type SlowWrite, STANDARD_OUTPUT } from
 import { durationText } from "../base/human_text.ts";
 import type { Platform, StorageOptions } from "../platform/platform.ts";
 import { DeletedFiles } from "./deleted_files.ts";
+import { readerOf } from "./file_signature.ts";
 import { waitAtMost } from "./timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { StorageError } from "../base/errors.ts";
@@ -22,6 +23,11 @@ const QUEUED_WRITES_MAX = 64;
 const FINISH_MS = 5_000;
 const LOG_BURST = 10;
 const LOG_PER_SECOND = 1 / 60;
+
+export interface WatchOptions extends StorageOptions {
+  /** The text that the file begins with. A file with any other content is refused, and left as it is. */
+  readonly signature?: string;
+}
 
 export interface WatchedStorage extends Storage {
   /** See {@linkcode DeletedFiles.mayBePurged}. */
@@ -58,17 +64,18 @@ export class DiskWatch {
   }
 
   /** Like {@linkcode Platform.openStorage}, and watches the writes. */
-  async open(path: string, options?: StorageOptions): Promise<WatchedStorage> {
+  async open(path: string, { signature, ...options }: WatchOptions = {}): Promise<WatchedStorage> {
     const mayRecreate = () => this.deleted.mayRecreate();
-    const storage = await this.#platform.openStorage(path, { ...options, mayRecreate }).catch((error) => {
-      this.#onResult(path, error, true);
-      throw error;
-    });
+    const { storage, read } = await this.#platform.openStorage(path, { ...options, mayRecreate })
+      .then((storage) => ({ storage, read: readerOf(storage, path, signature) })).catch((error) => {
+        this.#onResult(path, error, true);
+        throw error;
+      });
     const findMissing = storage.findMissing?.bind(storage);
     return {
       path,
       size: storage.size,
-      read: () => storage.read(),
+      read,
       write: (mode, bytes, done) => {
         const end = this.#begin(path);
         storage.write(mode, bytes, (error) => {

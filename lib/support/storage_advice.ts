@@ -1,5 +1,7 @@
 /** Says what to do when a state file cannot be opened. */
 import { causeOf, StorageError } from "../base/errors.ts";
+import { errorText } from "../base/error_text.ts";
+import { FOREIGN_FILE_ADVICE, FOREIGN_FILE_TEXT } from "./file_signature.ts";
 
 /** @returns undefined unless the file belongs to another user, as it does after the agent was run once as root. */
 export function ownerAdvice(error: unknown): string | undefined {
@@ -13,5 +15,6 @@ export function ownerAdvice(error: unknown): string | undefined {
 
 /** Advice for one of the files next to the snapshot. */
 export function stateFileAdvice(error: unknown): string {
+  if (errorText(error).endsWith(FOREIGN_FILE_TEXT)) return FOREIGN_FILE_ADVICE;
   return ownerAdvice(error) ?? "Make the snapshot's directory writable";
 }

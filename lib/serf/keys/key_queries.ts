@@ -4,6 +4,7 @@ import { NO_BYTES } from "../../base/bytes.ts";
 import { KeyringError, WireError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
+import { Timer } from "../../base/timer_heap.ts";
 import { type Keyring, NOT_STRICT_TEXT } from "../../memberlist/network/keyring.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -28,6 +29,8 @@ const LIST = "list-keys";
 /** Rate limit for logging key queries. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
+/** The time between a failed write of the keys and the next attempt. */
+const RETRY_MS = 30_000;
 
 /**
  * Answers key queries. Changes take effect before the response is sent, so the response to `use-key` is encrypted with
@@ -38,6 +41,9 @@ export class KeyQueries {
   readonly #limiter: LogLimiter;
   readonly #responses: ResponseSender;
   readonly #writer = new MsgpackWriter(1024);
+  /** Armed while the keys on disk are out of date. */
+  readonly #retry = new Timer(() => this.#saveAgain());
+  #isStopped = false;
 
   constructor(engine: SerfEngine, responses: ResponseSender) {
     this.#engine = engine;
@@ -64,6 +70,12 @@ export class KeyQueries {
       else warningOnChange(result.key, (warning) => this.#save(warning, respond));
     }
     return true;
+  }
+
+  /** Makes a last attempt to write keys that could not be saved. */
+  stop(): void {
+    this.#isStopped = true;
+    if (this.#retry.armed) this.#saveAgain();
   }
 
   /**
@@ -96,15 +108,32 @@ export class KeyQueries {
   }
 
   #save(warning: string, respond: (payload: Uint8Array) => void): void {
-    const { keyring, saveKeys } = this.#engine;
-    const done = (error?: Error): void => {
+    this.#write((error) => {
       if (error !== undefined) this.#report(`Failed to write keyring file: ${error.message}`);
       respond(
         this.#encode({ result: !error, message: error?.message ?? warning, keys: null, primaryKey: "" }),
       );
-    };
-    if (saveKeys === undefined) done();
-    else saveKeys(keyring!.list(), done);
+    });
+  }
+
+  #saveAgain(): void {
+    this.#write((error) => {
+      if (error === undefined) {
+        this.#limiter.log(LogLevel.info, "serf: Saved the changed keys after an earlier failure");
+      }
+    });
+  }
+
+  /** The change has already taken effect, so after a failure the disk must catch up, or a restart locks this node out. */
+  #write(done: (error?: Error) => void): void {
+    const { clock, keyring, saveKeys } = this.#engine;
+    if (saveKeys === undefined) return done();
+    clock.disarm(this.#retry);
+    saveKeys(keyring!.list(), (error) => {
+      if (error === undefined) clock.disarm(this.#retry);
+      else if (!this.#isStopped) clock.arm(this.#retry, RETRY_MS);
+      done(error);
+    });
   }
 
   #list(query: IncomingQuery): Uint8Array {

@@ -69,6 +69,7 @@ export class QueryResponder {
   stop(): void {
     this.#delay.stop();
     this.#responses.stop();
+    this.#keys.stop();
   }
 
   /**
