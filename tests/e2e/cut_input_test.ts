@@ -8,7 +8,9 @@ const NETWORK = "127.0.239";
 const INPUTS =
   `mkdir src; head -c 1500160 /dev/urandom > src/a; head -c 9000 /dev/zero > src/b; echo c > src/c
 tar -cf whole.tar -C src a b c; gzip -k whole.tar
-head -c $((512 + 1500160)) whole.tar > between; head -c $((1024 + 1500160 + 4096)) whole.tar > zeros`;
+head -c $((512 + 1500160)) whole.tar > between; head -c $((1024 + 1500160 + 4096)) whole.tar > zeros
+for i in $(seq 40); do dd if=src/a of=holes bs=4096 count=1 seek=$((4 * i)) status=none; done
+tar -S -cf sparse.tar holes src/a`;
 
 const REFUSED = [
   ["head -c 1000000 whole.tar.gz", "gzip"],
@@ -19,10 +21,12 @@ const REFUSED = [
   ["cat between", "tar"],
   ["cat zeros", "tar"],
   ["gzip < between", "tar"],
+  ["head -c 1000000 sparse.tar", "tar"],
 ];
 const ACCEPTED = [
   "cat whole.tar",
   "cat whole.tar.gz",
+  "cat sparse.tar",
   "(cat whole.tar.gz; head -c 2000000 /dev/zero)",
   "(gzip < src/a; gzip < src/c)",
   "tar --format=pax -czf - src",
