@@ -428,6 +428,31 @@ check_restarts() {
   done
 }
 
+# UNIT. Succeeds if the agent is running and stays up, or if it was stopped.
+is_settled() {
+  case $(property_of "$1" ActiveState) in
+  failed) return 1 ;;
+  inactive | deactivating) return 0 ;;
+  # This waits for the result of systemd's current or next attempt.
+  activating) systemctl start "$1" 2>/dev/null || return 1 ;;
+  esac
+  [ "$(property_of "$1" NRestarts)" != 0 ] || return 0
+  # An agent that has crashed before may only be up between two crashes.
+  invocation=$(property_of "$1" InvocationID)
+  sleep 3
+  [ "$(property_of "$1" InvocationID)" = "$invocation" ] && systemctl --quiet is-active "$1"
+}
+
+# An earlier run can have left an agent that does not start. A failed unit is not started here, because a stop that
+# times out leaves the same state.
+check_agents() {
+  for unit in $should_run; do
+    if [ "$unit" = "$launched" ] || is_settled "$unit"; then continue; fi
+    echo "serf: If $unit is meant to be off, run: systemctl stop $unit; systemctl reset-failed $unit" >&2
+    fail "$unit is failing. See 'journalctl --unit=$unit', fix the error, then run: systemctl restart $unit"
+  done
+}
+
 may_replace=
 for argument; do
   shift
@@ -451,10 +476,18 @@ trap 'exit 1' HUP INT TERM
 chmod 755 "$work"
 export SERF_FAILED_RESTARTS="$work/failed-restarts"
 was_running=
-[ -n "$executable_only" ] || was_running=$(running_units serf.service 'serf@*.service' 2>/dev/null)
+should_run=
+if [ -z "$executable_only" ] && [ -d /run/systemd/system ]; then
+  was_running=$(running_units serf.service 'serf@*.service' 2>/dev/null)
+  # --state adds to the states of running units.
+  should_run=$(running_units --state=failed serf.service 'serf@*.service' 2>/dev/null)
+  # A first installation starts the agent.
+  if [ -z "$present$init_flags" ]; then should_run="$should_run serf.service"; fi
+fi
 launched=
 install_serf </dev/null
 if [ -n "$executable_only" ]; then explain_missing_service "$@"; else warn_of_old_systemd; fi
 if [ $# -gt 0 ]; then set_up "$@"; fi
 check_restarts
+check_agents
 }
