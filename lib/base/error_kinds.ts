@@ -39,6 +39,18 @@ export function isEncryptionMissing(error: string): boolean {
   return error.includes("is not encrypted");
 }
 
+/** True if nothing answered at the address, or if its name does not exist. The host may still be starting. */
+export function isPeerAbsent(error: string): boolean {
+  return /\bdial .*(?:refused|timeout|timed out|no route to host|host is down|unreachable)|no such host/.test(
+    error,
+  );
+}
+
+/** True if a socket could not be bound, because this host doesn't have the address. macOS says "can't". */
+export function isForeignAddress(error: string): boolean {
+  return error.includes("assign requested address");
+}
+
 export function isNetworkUnreachable(error: string): boolean {
   return /network is unreachable/i.test(error);
 }

@@ -201,7 +201,10 @@ testOurs(
           /==> Error starting HTTP listener: listen tcp: address localhost: missing port in address\n$/,
         ],
         [["-bind=256.0.0.1"], /==> .*256\.0\.0\.1.*\n$/],
-        [["-bind=203.0.113.77"], /==> Failed to start the Serf agent: .*cannot assign requested address\n$/],
+        [
+          ["-bind=203.0.113.77"],
+          /==> Failed to start the Serf agent: .*cannot assign requested address\n==> .* -advertise instead of -bind\n$/,
+        ],
         [["-encrypt=zzz"], /==> Invalid encryption key: illegal base64 data at input byte [0-9]+\n$/],
         [
           ["-bind=127.0.71.3", "-encrypt=AAAA"],

@@ -1,10 +1,10 @@
 /** What the program does otherwise than the released version, on purpose. Everything else must stay as it was. */
-import { type Differences, RUNS } from "../interop/parity/differences.ts";
+import { type Differences, RUNS, START_ADVICE } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
 export const CORRECTIONS: Differences = {
   commands: [...RUNS.commands],
-  starts: [...RUNS.starts],
+  starts: [...RUNS.starts, ...START_ADVICE],
   records: [...RUNS.records],
 };
 

@@ -187,6 +187,15 @@ const FILE_ERRORS: readonly Difference[] = [
   ],
 ];
 
+export const START_ADVICE: readonly Difference[] = [
+  [
+    "Only our agent suggests -advertise.",
+    /^==> listen .*\. This host doesn't have that address\. .*\n/gm,
+    "",
+  ],
+  ["Only our agent suggests -retry-join.", /^==> Failed to .*\. If that host isn't up yet, .*\n/gm, ""],
+];
+
 const STARTS: readonly Difference[] = [
   [
     "Only our agent says what to write in place of an unknown event.",
@@ -201,6 +210,7 @@ const STARTS: readonly Difference[] = [
     "$1",
   ],
   ["Only our agent says what to do about a port in use.", /^==> listen .*\. Another program, .*\n/gm, ""],
+  ...START_ADVICE,
   [
     "Only our agent warns about text without effect.",
     /^==> Warning: .*(?:has no effect|is negative).*\n/gm,

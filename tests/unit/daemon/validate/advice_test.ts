@@ -1,5 +1,5 @@
 /** What a user reads about values that people often type wrongly. */
-import { ListenError } from "../../../../lib/base/errors.ts";
+import { JoinError, ListenError } from "../../../../lib/base/errors.ts";
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { ConfigError, ServerError, UnknownEventError } from "../../../../lib/support/config_error.ts";
 import { configFailure } from "../../../../lib/daemon/validate/config_failure.ts";
@@ -103,4 +103,47 @@ Deno.test("the advice for an address in use depends on the error's cause, not on
   ]);
   const quoted = "Invalid profile: address already in use";
   deepEqual(await advise(new ConfigError(quoted)), [quoted]);
+});
+
+Deno.test("a failed start suggests -advertise only for a -bind address that the host doesn't have", async () => {
+  const advise = (error) => configFailure(error, {}, new FakePlatform({}));
+  for (const cannot of ["cannot", "can't"]) {
+    const cause = new ListenError(
+      "tcp",
+      false,
+      `listen tcp 192.0.2.1:7946: bind: ${cannot} assign requested address`,
+    );
+    deepEqual(await advise(new ConfigError("no start", { cause })), [
+      "no start",
+      `${cause.message}. This host doesn't have that address. If a NAT router forwards it to this host, pass it to -advertise instead of -bind`,
+    ]);
+    deepEqual(await advise(new ServerError("-rpc-addr", "no start", { cause })), ["no start"]);
+  }
+  const cause = new ListenError("tcp", false, "listen tcp 10.0.0.1:80: bind: permission denied");
+  deepEqual(await advise(new ConfigError("no start", { cause })), ["no start"]);
+});
+
+Deno.test("a failed start suggests -retry-join only if a host may not be up yet", async () => {
+  const advise = (...texts) => {
+    const cause = new JoinError(texts.map((text) => ({ text })));
+    return configFailure(new ConfigError("no start", { cause }), {}, new FakePlatform({}));
+  };
+  const invalid = "Failed to resolve /x: empty node name provided";
+  const dial = "Failed to join 10.0.0.1:7946: dial tcp 10.0.0.1:7946: ";
+  const absent = [
+    `${dial}connect: connection refused`,
+    `${dial}connect: no route to host`,
+    `${dial}i/o timeout`,
+    "Failed to resolve seed: lookup seed: no such host",
+  ];
+  for (const text of absent) {
+    deepEqual(await advise(invalid, text), [
+      "no start",
+      `${text}. If that host isn't up yet, use -retry-join instead of -join to keep trying`,
+    ]);
+  }
+  deepEqual(
+    await advise(invalid, "Failed to join 10.0.0.1:7946: No installed keys could decrypt the message"),
+    ["no start"],
+  );
 });
