@@ -13,6 +13,12 @@ export function serviceMetrics(report: Overview): Metrics {
   return {
     ...copyMetrics([...countCopies(report)].slice(0, SERVICES_MAX)),
     ...failedRunMetrics(failedRunsOf(report.members).slice(0, SERVICES_MAX)),
+    ...report.failedOmitted !== undefined && {
+      serf_omitted_failed_members: [
+        "The number of failed members that only other agents list, and whose copies are not counted.",
+        report.failedOmitted,
+      ],
+    },
   };
 }
 

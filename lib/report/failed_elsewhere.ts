@@ -4,6 +4,15 @@
  */
 import type { MemberSummary } from "./report.ts";
 
+/** Says that counts are incomplete. @returns no sentence if they are complete. */
+export function omittedFailuresText({ failedOmitted = 0 }: { readonly failedOmitted?: number }): string[] {
+  if (failedOmitted === 0) return [];
+  const more = `${failedOmitted} more failed ${failedOmitted === 1 ? "member" : "members"}`;
+  return [
+    `The counts may be incomplete: another member lists ${more}. Ask an agent that has been running for longer.`,
+  ];
+}
+
 /** The agent's own members, followed by those that only its peers list. */
 export function knownMembers<Member extends MemberSummary>(
   { members, failedElsewhere }: {

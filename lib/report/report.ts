@@ -309,6 +309,10 @@ export const REPORT = objectOf({
     listOf(FAILED_MEMBER),
     "Only in a report for another agent: the members that have been listed as failed for longest. Omitted if empty.",
   ),
+  failedOmitted: described(
+    NUMBER,
+    "How many more failed members did not fit into the lists that agents exchange. Omitted if none.",
+  ),
   /** The results of the last pings to other members, one for each pinged member. At most 128. */
   checks: listOf(LINK_TEST),
   pendingMs: described(
@@ -345,6 +349,7 @@ export const REPORT = objectOf({
   "joined",
   "failedElsewhere",
   "failedMembers",
+  "failedOmitted",
   "pendingMs",
   "pings",
 ]);

@@ -46,7 +46,11 @@ export const SERVICES = objectOf({
     listOf(objectOf({ name: TEXT, members: listOf(TEXT) })),
     "Retained events whose last run failed on live members; '' if unknown. Omitted if empty.",
   ),
-}, ["absent", "failedRuns"]);
+  failedOmitted: described(
+    NUMBER,
+    "The number of failed members whose copies are missing from this list. Omitted if none.",
+  ),
+}, ["absent", "failedRuns", "failedOmitted"]);
 
 export type ListedCopy = Of<typeof COPY>;
 export type Service = Of<typeof SERVICE>;
@@ -55,7 +59,7 @@ export type AbsentMember = Of<typeof ABSENT_MEMBER>;
 export type FailedRuns = NonNullable<Services["failedRuns"]>[number];
 type ServiceMember = Pick<MemberSummary, "name" | "address" | "status" | "tags" | "copies">;
 
-type Gossip = Pick<Overview, "members" | "failedElsewhere" | "writtenAtMs" | "restarting">;
+type Gossip = Pick<Overview, "members" | "failedElsewhere" | "failedOmitted" | "writtenAtMs" | "restarting">;
 
 /** How long a member that left is shown as absent. There is no desired copy count, so nothing is missing after that. */
 const LEAVE_MS = 600_000;
@@ -66,7 +70,13 @@ export function clusterServices(gossip: Gossip, only = ""): Services {
   const found = servicesOf(members, only);
   const absent = absentMembers({ ...gossip, members }, only);
   const failedRuns = failedRunsOf(gossip.members);
-  return { ...found, ...absent.length > 0 && { absent }, ...failedRuns.length > 0 && { failedRuns } };
+  const { failedOmitted } = gossip;
+  return {
+    ...found,
+    ...absent.length > 0 && { absent },
+    ...failedRuns.length > 0 && { failedRuns },
+    ...failedOmitted !== undefined && { failedOmitted },
+  };
 }
 
 /**

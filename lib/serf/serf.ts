@@ -19,6 +19,7 @@ import type { KeyManager } from "./keys/key_manager.ts";
 import type { LamportTime } from "./lamport/lamport_clock.ts";
 import type { Departures } from "./members/departures.ts";
 import type { MemberRecord } from "./members/member_table.ts";
+import { reconnectTimeoutMs } from "./members/reaper.ts";
 import { LIVE_SERF_OPTIONS, type SerfOptions, TAGS_TOO_LONG_TEXT } from "./options.ts";
 import { PendingCalls } from "./pending_calls.ts";
 import type { QuerySink, RunningQuery } from "./queries/query_collector.ts";
@@ -126,6 +127,11 @@ export class Serf {
   /** The peers that were listed in the snapshot at startup. */
   get remembered(): readonly Partner[] {
     return this.#recovery?.remembered ?? [];
+  }
+
+  /** How long this node would list a failed member with these tags. */
+  reconnectTimeoutMs(tags: MemberRecord["tags"]): number {
+    return reconnectTimeoutMs({ tags }, this.#engine.options);
   }
 
   /** The addresses of the members that left by themselves. */

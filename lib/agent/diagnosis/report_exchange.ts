@@ -16,6 +16,8 @@ import { encodeText } from "../../wire/text.ts";
 const FAILING_MAX = 16;
 /** This many failed members take up less than half a message, even if their tags need escaping. */
 const FAILED_KEPT = 8;
+/** Failed members beyond this many matter less than the explanations of health check failures. */
+const FAILED_PREFERRED = 64;
 
 /**
  * Encodes a report request.
@@ -55,23 +57,30 @@ function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceChec
 }
 
 /**
- * Encodes a report. If the result is too large for a message, shrinks the report in two steps:
+ * Encodes a report. If the result is too large for a message, shrinks the report in three steps:
  *
- * 1. Drop the explanations of health check failures, and all but the earliest failed members.
- * 2. Drop the first half of each long list, and repeat until the report fits. This keeps the newest link tests.
+ * 1. Shorten a long list of failed members, and count the omitted ones.
+ * 2. Drop the explanations of health check failures, and then all but the earliest failed members.
+ * 3. Drop the first half of each long list, and repeat until the report fits. This keeps the newest link tests.
  *
  * @returns an empty array if the report still doesn't fit.
  */
 function encodeWithin(report: AgentReport): Uint8Array {
   const bytes = encodeText(JSON.stringify(report));
   if (bytes.length <= ANSWER_BYTES_MAX) return bytes;
-  if (report.serviceChecks?.some(({ explanation }) => explanation !== undefined)) {
-    const serviceChecks = report.serviceChecks.map(({ explanation: _, ...check }) => check);
-    return encodeWithin({ ...report, serviceChecks });
+  const { failedMembers = [], failedOmitted = 0 } = report;
+  const isExplained = report.serviceChecks?.some(({ explanation }) => explanation !== undefined);
+  if (failedMembers.length > (isExplained ? FAILED_PREFERRED : FAILED_KEPT)) {
+    const kept = failedMembers.slice(0, failedMembers.length >> 1);
+    return encodeWithin({
+      ...report,
+      failedMembers: kept,
+      failedOmitted: failedOmitted + failedMembers.length - kept.length,
+    });
   }
-  const { failedMembers = [] } = report;
-  if (failedMembers.length > FAILED_KEPT) {
-    return encodeWithin({ ...report, failedMembers: failedMembers.slice(0, failedMembers.length >> 1) });
+  if (isExplained) {
+    const serviceChecks = report.serviceChecks!.map(({ explanation: _, ...check }) => check);
+    return encodeWithin({ ...report, serviceChecks });
   }
   const { members, checks, handlers, pings = [] } = report;
   const half = <T>(list: readonly T[]) => list.slice(Math.ceil(list.length / 2));

@@ -10,7 +10,6 @@ import type { MemberHistory } from "../../report/member_history.ts";
 import { reasonText } from "../../report/reason_text.ts";
 import {
   type AgentReport,
-  type FailedMember,
   type Join,
   type JoinFault,
   type MemberReport,
@@ -33,6 +32,7 @@ import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import { joinFaultText } from "../join_fault.ts";
 import { keyFingerprint } from "./key_fingerprint.ts";
 import { summariesOf } from "./member_summaries.ts";
+import { FAILED_MAX } from "./peer_failures.ts";
 import { Peers } from "./peers.ts";
 import { copyCounter } from "./copy_counter.ts";
 import { PendingWork } from "./pending_work.ts";
@@ -41,8 +41,6 @@ import { RequestedTests } from "./requested_tests.ts";
 
 /** Upper bounds of the buckets in the `pauseMs` histogram, in milliseconds. */
 const PAUSE_LIMITS = [1_000, 5_000, 30_000];
-/** The maximum number of failed members in a report for another agent. */
-const FAILED_MAX = 64;
 
 export type HostReport = Pick<
   AgentReport,
@@ -209,42 +207,50 @@ export class Reporter {
     // Include only members whose links were tested. In a large cluster, reporting on every member would take long
     // enough to delay the agent's replies to pings.
     const tested = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
-    const failedMembers = this.#failedMembers();
     return encodeReport({
       ...this.#reportAbout(tested.map((member) => this.#memberReport(member))),
-      ...failedMembers.length > 0 && { failedMembers },
+      ...this.#failedMembers(),
       ...pendingMs !== undefined && { pendingMs },
     });
   }
 
   /** The earliest failures come first, because a peer is least likely to have seen them. */
-  #failedMembers(): FailedMember[] {
-    return this.#sources.serf.members().filter(({ status }) => status === MemberStatus.failed)
-      .sort((a, b) => a.goneMs - b.goneMs).slice(0, FAILED_MAX).map((member) => {
-        const { name, address, statusAtMs, tags, copies, protocol } = this.#memberReport(member);
-        return { name, address, statusAtMs, tags, ...copies && { copies }, protocol };
-      });
+  #failedMembers(): Pick<AgentReport, "failedMembers" | "failedOmitted"> {
+    const { serf, clock } = this.#sources;
+    const failed = serf.members().filter(({ status }) => status === MemberStatus.failed);
+    const failedMembers = failed.sort((a, b) => a.goneMs - b.goneMs).slice(0, FAILED_MAX).map((member) => {
+      const { name, address, tags, copies, protocol } = this.#memberReport(member);
+      return {
+        name,
+        address,
+        statusAtMs: wallMsAt(clock, member.goneMs),
+        tags,
+        ...copies && { copies },
+        protocol,
+      };
+    });
+    const failedOmitted = failed.length - failedMembers.length;
+    return { ...failed.length > 0 && { failedMembers }, ...failedOmitted > 0 && { failedOmitted } };
   }
 
   /** @param member the only member to report on. The default is all members. */
   report(member?: string): AgentReport {
     const { serf } = this.#sources;
-    const failedElsewhere = this.peers.failures.members;
     const members = member === undefined ? serf.members() : [serf.member(member) ?? []].flat();
     return {
       ...this.#reportAbout(members.map((member) => this.#memberReport(member))),
-      ...failedElsewhere.length > 0 && { failedElsewhere },
+      ...this.peers.failures.report(),
     };
   }
 
   /** @param service the service that the caller is going to list, or "" for all services. */
   overview(service: string): Overview {
     const { serf, history } = this.#sources;
-    const failedElsewhere = this.peers.failures.members;
+    const ofPeers = this.peers.failures.report();
     return {
       ...this.#reportAbout([]),
-      members: summariesOf(serf.members(), history, service, failedElsewhere),
-      ...failedElsewhere.length > 0 && { failedElsewhere },
+      members: summariesOf(serf.members(), history, service, ofPeers.failedElsewhere ?? []),
+      ...ofPeers,
     };
   }
 

@@ -3,6 +3,7 @@ import { joinHostPort } from "../../base/address.ts";
 import { printableLine } from "../../base/printable.ts";
 import { DEFAULT_WEIGHT } from "../../base/service_copy.ts";
 import { isShortUptime, SHORT_UPTIME_TEXT } from "../../app_contract/worker_start.ts";
+import { omittedFailuresText } from "../../report/failed_elsewhere.ts";
 import { failedRunsText, partOf, stateOf, textOf } from "../../report/service_state.ts";
 import type { FailedRuns, ListedCopy, Services } from "../../report/services.ts";
 import { listNames } from "../../base/human_text.ts";
@@ -38,6 +39,7 @@ export default defineCommand({
     async (client) => {
       const found = await client.services(name);
       const { services, unreported, absent = [] } = found;
+      for (const text of omittedFailuresText(found)) ui.err(`${text}\n`);
       if (name !== "" && services.length === 0) {
         const hint = textOf(absent.map(partOf)) || "Run 'serf services' to list all services";
         throw new CommandFailure(printableLine(`No member has the service '${name}'. ${hint}`));

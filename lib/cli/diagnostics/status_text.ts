@@ -1,7 +1,7 @@
 /** Formats the output of `serf status`. */
 import { printableLine } from "../../base/printable.ts";
 import { encryptionOf, type EncryptionState } from "../../report/encryption.ts";
-import { knownMembers } from "../../report/failed_elsewhere.ts";
+import { knownMembers, omittedFailuresText } from "../../report/failed_elsewhere.ts";
 import { ownStateOf } from "../../doctor/own_state.ts";
 import type { AgentReport, MemberReport } from "../../report/report.ts";
 import { LEVELS, stateIn } from "../../report/service_state.ts";
@@ -176,6 +176,7 @@ export function summaryOf(report: AgentReport): string {
   return [
     ...report.cluster === undefined ? [] : [`Cluster ${report.cluster}.`],
     `${members.length} ${members.length === 1 ? "member" : "members"}: ${statuses.join(", ")}.`,
+    ...omittedFailuresText(report),
     ...hasVersions ? [`Versions: ${versions.join(", ")}.`] : [],
     ENCRYPTION_TEXTS[encryptionOf(report)],
     ...problems.slice(0, PROBLEMS_MAX),

@@ -75,8 +75,8 @@ export class Reaper {
 }
 
 /** How long a failed member is kept. */
-function reconnectTimeoutMs(
-  member: MemberRecord,
+export function reconnectTimeoutMs(
+  member: Pick<MemberRecord, "tags">,
   { reconnectTimeoutMs, reconnectTimeoutByTag }: SerfOptions,
 ): number {
   if (reconnectTimeoutByTag.length === 0) return reconnectTimeoutMs;
