@@ -106,7 +106,7 @@ test(
     match(faults, /:3: dns_domain: Invalid dns_domain: 'my cluster'. Use a name such as/);
     match(faults, /:4: dns_ttl: Invalid dns_ttl: 500ms. Use 1s to 1h/);
     match(
-      await validate({ dns_addr: "0.0.0.0:53", rpc_auth_file: "" }),
+      await validate({ dns_addr: "0.0.0.0:53", rpc_auth: "" }),
       /^0 .*warning: dns_addr: DNS does not use tokens/,
     );
     match(

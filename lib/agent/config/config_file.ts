@@ -9,7 +9,7 @@ import {
   WARNING_PREFIX,
 } from "../../support/config_error.ts";
 import { type ConfigLayer, mergeLayers } from "./config_layer.ts";
-import { findDroppedText } from "./dropped_text.ts";
+import { type DroppedText, findDroppedText } from "./dropped_text.ts";
 import { hasSecret, isWorldReadable, readableSecretText } from "./secrets.ts";
 
 /**
@@ -53,14 +53,14 @@ export type ConfigFile =
  * Reads files and directories in the given order. Within a directory, `*.json` and `*.serf` files are read in bytewise
  * order, and subdirectories are ignored.
  * @param notice receives warnings, for example about world-readable files that contain secrets.
- * @param onRead receives the path of each file that was loaded.
+ * @param onRead receives the path of each file that was loaded, and the parts of it that have no effect.
  * @throws {ConfigError} `Error reading 'P': ...`, `Error decoding 'P': ...`.
  */
 export function readConfigPaths(
   paths: readonly string[],
   files: Files,
   notice: (text: string) => void,
-  onRead?: (file: string) => void,
+  onRead?: (file: string, dropped: readonly DroppedText[]) => void,
 ): ConfigLayer {
   let merged: ConfigLayer = {};
   for (const path of paths) {
@@ -72,10 +72,15 @@ export function readConfigPaths(
         continue;
       }
       if (file !== path && file.endsWith(".serf")) notice(`Using the configuration file '${file}'`);
-      const layer = decodeConfigFile(file, found.json, notice);
+      const layer = decodeConfigFile(file, found.json);
+      const dropped = findDroppedText(found.json);
+      for (const each of dropped) {
+        if (each.isFault) throw new ConfigFileError(droppedTextLine(file, each));
+        notice(`${WARNING_PREFIX}${droppedTextLine(file, each)}`);
+      }
       if (hasSecret(layer) && isWorldReadable(file, files)) notice(readableSecretText(file));
       merged = mergeLayers(merged, layer);
-      onRead?.(file);
+      onRead?.(file, dropped);
     }
   }
   return merged;
@@ -138,19 +143,16 @@ function isDirectory(path: string, files: Files): boolean {
   }
 }
 
-function decodeConfigFile(path: string, json: string, notice: (text: string) => void): ConfigLayer {
-  let layer: ConfigLayer;
+function decodeConfigFile(path: string, json: string): ConfigLayer {
   try {
-    layer = decodeConfig(json);
+    return decodeConfig(json);
   } catch (error) {
     throw fileError(`${FILE_ERROR_PREFIX}decoding '${path}'`, error);
   }
-  for (const { line, key, text, isFault } of findDroppedText(json)) {
-    const place = `${path}:${line}: ${key === undefined ? "" : `${key}: `}`;
-    if (isFault) throw new ConfigFileError(`${place}${text}`);
-    notice(`${WARNING_PREFIX}${place}${text}`);
-  }
-  return layer;
+}
+
+export function droppedTextLine(path: string, { line, key, text }: DroppedText): string {
+  return `${path}:${line}: ${key === undefined ? "" : `${key}: `}${text}`;
 }
 
 function fileError(prefix: string, error: unknown): ConfigFileError {

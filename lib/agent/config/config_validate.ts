@@ -19,8 +19,10 @@ import {
   orExplainAsync,
   WARNING_PREFIX,
 } from "../../support/config_error.ts";
-import { readConfigPaths } from "./config_file.ts";
+import { droppedTextLine, readConfigPaths } from "./config_file.ts";
 import { type ConfigValues, DEFAULTS, mergeLayers, OPTION_ENTRIES } from "./config_layer.ts";
+import type { DroppedText } from "./dropped_text.ts";
+import { emptyOptionError } from "./empty_protections.ts";
 import { findHandlerMistake } from "./handler_mistakes.ts";
 import { parseEventHandler } from "./handler_spec.ts";
 import { checkSigners } from "./signers_check.ts";
@@ -55,9 +57,16 @@ export function readSettings(commandLine: CommandLine, platform: Platform, notic
       "A config path doesn't exist, and looks like a key. Put the key in 'encrypt_key', in a config file",
     );
   }
-  const configFiles: string[] = [];
-  const files = readConfigPaths(configPaths, platform.files, notice, (file) => configFiles.push(file));
-  return { ...checkValues(mergeLayers(mergeLayers(DEFAULTS, files), flags), platform, notice), configFiles };
+  const read: [file: string, dropped: readonly DroppedText[]][] = [];
+  const files = readConfigPaths(configPaths, platform.files, notice, (...each) => read.push(each));
+  const values = mergeLayers(mergeLayers(DEFAULTS, files), flags);
+  for (const [file, dropped] of read) {
+    for (const each of dropped) {
+      const text = emptyOptionError(each, values, platform);
+      if (text !== undefined) throw new ConfigError(droppedTextLine(file, { ...each, text }));
+    }
+  }
+  return { ...checkValues(values, platform, notice), configFiles: read.map(([file]) => file) };
 }
 
 /**

@@ -45,6 +45,8 @@ const PROTECTING_KEYS = PROTECTING.flatMap(([, { key }]) => key ?? []);
  */
 const COMMENT = /^[ \t}\],]*(?:(?:#|\/\/).*|\/\*[^]*?\*\/)/gm;
 
+export const EMPTY_TEXT = "is empty, so it has no effect. Set it, or remove it";
+
 /** The most errors or warnings to report for one file or list. A stray data file could otherwise flood the log. */
 export const FINDINGS_MAX = 50;
 
@@ -71,10 +73,10 @@ function findAll(json: string, lines: KeyLines): DroppedText[] {
     isFault: !isSame && PROTECTING_KEYS.includes(key.replace(/\..*/s, "").toLowerCase()),
   }));
   for (const place of lines.empty) {
-    // An empty security option is probably a mistake, such as an unset template variable. However, HashiCorp's agent
-    // accepts the empty value, so report a warning rather than an error.
+    // An empty security option is probably a mistake, such as an unset template variable. Whether it is an error
+    // depends on the other files and the flags. See empty_protections.ts.
     if (!PROTECTING_KEYS.includes(place.key.toLowerCase())) continue;
-    dropped.push({ ...place, text: "is empty, so it has no effect. Set it, or remove it", isFault: false });
+    dropped.push({ ...place, text: EMPTY_TEXT, isFault: false });
   }
   for (const { key, line, value } of lines.numbers) {
     const text = findNumberMistake(key, value);

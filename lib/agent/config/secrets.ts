@@ -69,7 +69,7 @@ export function refuseMisplacedSecrets(values: SecretValues, files: Files): void
 }
 
 /** The path of a systemd credential (`LoadCredential=` in the unit). Undefined if there is no such credential. */
-function credentialFile(name: string, platform: Platform): string | undefined {
+export function credentialFile(name: string, platform: Platform): string | undefined {
   const directory = platform.env("CREDENTIALS_DIRECTORY");
   if (directory === undefined) return undefined;
   const path = `${directory}/${name}`;

@@ -16,7 +16,7 @@ import { findCheckWarnings } from "./check_warnings.ts";
 import { findCommandFaults } from "./command_faults.ts";
 import { findDifferences } from "./differences.ts";
 import { type FileFinding, readSettingsOf, type Setting } from "./file_faults.ts";
-import { findInvalidSettings } from "./invalid_settings.ts";
+import { findInvalidSettings, withEmptyOptionErrors } from "./invalid_settings.ts";
 import { findJoinFaults } from "./join_faults.ts";
 import { findNoEffect } from "./no_effect.ts";
 import { findOpenServer } from "./open_servers.ts";
@@ -47,7 +47,7 @@ export async function checkFiles(
   const { findings: unread, settings, files } = readAll(found);
   const withFlags = [...settings, ...settingsOf(flags)];
   const findings = [
-    ...unread,
+    ...withEmptyOptionErrors(unread, withFlags, platform),
     ...await findServiceFaults(files, settings, platform.files),
     ...settings.flatMap((setting) => warningsAbout(setting, settings, platform, migration === "rollback")),
     ...migration === "upgrade" ? findDifferences(settings, paths) : [],
@@ -67,7 +67,8 @@ export async function findFirstFault(
 ): Promise<FileFinding | undefined> {
   const isFault = ({ isWarning }: FileFinding) => isWarning !== true;
   const { findings, settings } = readAll(paths.flatMap((path) => readConfigFiles(path, platform.files)));
-  return findings.find(isFault) ?? (await findInvalidSettings(settings, withMemory(platform))).find(isFault);
+  return withEmptyOptionErrors(findings, settings, platform).find(isFault) ??
+    (await findInvalidSettings(settings, withMemory(platform))).find(isFault);
 }
 
 /**

@@ -11,6 +11,7 @@
 import { AGENT_OPTIONS, type OptionField } from "../../agent/config/agent_options.ts";
 import { type ConfigValues, DEFAULTS, mergeLayers } from "../../agent/config/config_layer.ts";
 import { checkValues } from "../../agent/config/config_validate.ts";
+import { emptyOptionError } from "../../agent/config/empty_protections.ts";
 import { attempt } from "../../base/attempt.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { ConfigError, DEPRECATION_PREFIX, WARNING_PREFIX } from "../../support/config_error.ts";
@@ -25,15 +26,25 @@ const NOTICE_PREFIX = new RegExp(`^(?:${DEPRECATION_PREFIX}|${WARNING_PREFIX})`)
 /** A single setting, or several items of the same list. Never empty. */
 type Batch = readonly Setting[];
 
+/** Turns the warnings about empty security options into errors, where the agent would refuse them. */
+export function withEmptyOptionErrors(
+  findings: readonly FileFinding[],
+  settings: readonly Setting[],
+  platform: Platform,
+): FileFinding[] {
+  const values = batchesOf(settings).reduce(withBatch, DEFAULTS);
+  return findings.map((finding) => {
+    const text = emptyOptionError(finding, values, platform);
+    const { isWarning: _, ...place } = finding;
+    return text === undefined ? finding : { ...place, text };
+  });
+}
+
 export async function findInvalidSettings(
   settings: readonly Setting[],
   platform: Platform,
 ): Promise<FileFinding[]> {
-  const byField = Map.groupBy(settings, ({ field }) => field);
-  const batches = (Object.keys(AGENT_OPTIONS) as OptionField[]).flatMap((field): Batch[] => {
-    const own = byField.get(field) ?? [];
-    return Array.isArray(own[0]?.value) ? [own] : own.map((setting) => [setting]);
-  });
+  const batches = batchesOf(settings);
   // Later settings may override the invalid ones.
   const startsAnyway = (await tryStart(batches.reduce(withBatch, DEFAULTS), platform)).error === undefined;
   const trial = new Trial(platform);
@@ -76,6 +87,14 @@ class Trial {
     this.findings.push({ file, line, key, text: error.message, advice: adviceOn(batch[0]!) });
     if (++counts.errors === FINDINGS_MAX) warn("later items were not checked. Fix these errors first");
   }
+}
+
+function batchesOf(settings: readonly Setting[]): Batch[] {
+  const byField = Map.groupBy(settings, ({ field }) => field);
+  return (Object.keys(AGENT_OPTIONS) as OptionField[]).flatMap((field): Batch[] => {
+    const own = byField.get(field) ?? [];
+    return Array.isArray(own[0]?.value) ? [own] : own.map((setting) => [setting]);
+  });
 }
 
 function withBatch(values: ConfigValues, batch: Batch): ConfigValues {

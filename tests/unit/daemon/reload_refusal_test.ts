@@ -58,9 +58,12 @@ Deno.test("a reload that would remove the last token is refused as a whole", asy
 });
 
 Deno.test("a reload that would remove the last of allowed_networks is refused", async () => {
-  for (const text of [undefined, '{"allowed_networks":[]}']) {
+  for (const text of [undefined, "{}", '{"allowed_networks":[]}']) {
     const [output] = await reloads({ "/d/a.json": NETWORKS, "/d/b.json": TOKEN }, { "/d/a.json": text });
-    match(output!, /would remove the last allowed_networks entry.* restart the agent/);
+    const reason = text?.includes("[]")
+      ? /allowed_networks: is empty, so every network would be allowed/
+      : /would remove the last allowed_networks entry.* restart the agent/;
+    match(output!, reason);
     ok(output!.endsWith(REFUSED), output);
   }
 });
