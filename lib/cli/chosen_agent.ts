@@ -1,11 +1,12 @@
 /** Determines which agent a command connects to, based on flags and environment variables. See interfaces.md 1.4. */
-import { configDirectory, DEFAULT_RPC_ADDRESS } from "../access/clusters.ts";
+import { configDirectory } from "../access/clusters.ts";
 import {
   agentAt,
   agentOfCluster,
   agentOfInheritedCluster,
   ClusterError,
   clusterOfVariables,
+  defaultAgent,
   type LocalAgent,
   requireCluster,
 } from "../rpc/named_agent.ts";
@@ -30,8 +31,8 @@ export function chosenAgent(context: CommandContext): LocalAgent {
   const cluster = chosenCluster(context);
   const agentOf = flags.text("cluster") === undefined ? agentOfInheritedCluster : agentOfCluster;
   if (cluster !== undefined) return orCommandFailure(() => agentOf(cluster, platform));
-  const address = flags.text("rpc-addr") ?? (platform.env("SERF_RPC_ADDR") || DEFAULT_RPC_ADDRESS);
-  return agentAt(address, platform);
+  const address = flags.text("rpc-addr") ?? (platform.env("SERF_RPC_ADDR") || undefined);
+  return address === undefined ? orCommandFailure(() => defaultAgent(platform)) : agentAt(address, platform);
 }
 
 /** The name of the selected cluster; undefined if the agent is selected by address. @throws {CommandFailure} */

@@ -18,7 +18,12 @@ import { isFaulty } from "./validate/start_check.ts";
 import type { Mdns } from "./join/mdns.ts";
 import { IdleCollector } from "./idle_collector.ts";
 import { AgentJoins } from "./join/agent_joins.ts";
-import { clusterVariables, warnOfInheritedCluster, withScriptVariables } from "./script_variables.ts";
+import {
+  clusterVariables,
+  warnOfInheritedCluster,
+  withoutTokenDirectory,
+  withScriptVariables,
+} from "./script_variables.ts";
 import { ServiceManager } from "./service_manager.ts";
 import { SIGNAL_TEXTS, type SignalWatch, START_EXIT_CODES } from "./signals.ts";
 import { Syslog } from "../agent/log/syslog.ts";
@@ -88,7 +93,10 @@ async function startAndRun(
     const config = await resolveConfig(settings, platform, say);
     say("Starting Serf agent...");
     const tokens = await openTokens(config, platform);
-    const variables = { ...await clusterVariables(config, platform), ...tokens?.scriptVariables };
+    const variables = {
+      ...await clusterVariables(config, platform),
+      ...tokens?.scriptVariables ?? withoutTokenDirectory(platform),
+    };
     const forScripts = withScriptVariables(platform, variables);
     const agent = await Agent.create(config, tokens?.delayScripts(forScripts) ?? forScripts, logger);
     const service = await ServiceManager.open(platform, logger);

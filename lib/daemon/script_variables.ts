@@ -33,6 +33,11 @@ export async function clusterVariables(
   };
 }
 
+/** The scripts of an agent without tokens must not inherit `SERF_TOKEN_DIR`, which would select another agent. */
+export function withoutTokenDirectory(platform: Platform): Variables {
+  return platform.env("SERF_TOKEN_DIR") ? { SERF_TOKEN_DIR: "" } : {};
+}
+
 /** Health checks start before the RPC listener, so the address has to be derived from the configuration. */
 async function addressOf(rpcAddr: string, platform: Platform): Promise<string> {
   if (unixPath(rpcAddr) !== undefined) return comparableAddress(rpcAddr, platform);

@@ -50,7 +50,10 @@ import { type Hints, isAlone, statsOf } from "./stats_report.ts";
  * ```
  */
 export interface ClientOptions extends CallOptions {
-  /** The RPC address of the agent: `host:port` or `unix:PATH`. @default {"127.0.0.1:7373"} */
+  /**
+   * The RPC address of the agent: `host:port` or `unix:PATH`.
+   * @default {the address of the agent that uses `SERF_TOKEN_DIR` if that directory exists, else "127.0.0.1:7373"}
+   */
   readonly address?: string | undefined;
   /**
    * The name of a cluster on this host, as in `serf members -cluster`. Use this instead of `address`.

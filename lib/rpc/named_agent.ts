@@ -11,7 +11,9 @@ import {
   runtimeDirectory,
   unitOf,
 } from "../access/clusters.ts";
-import { issuerAddress, type TokenHost } from "../access/token_files.ts";
+import { ADDRESS_FILE, issuerAddress, type TokenHost } from "../access/token_files.ts";
+import { errorText } from "../base/error_text.ts";
+import { printableLine } from "../base/printable.ts";
 
 /** Thrown if the selected cluster is unknown or stopped, or if two settings select different clusters. */
 export class ClusterError extends Error {}
@@ -101,6 +103,41 @@ export function agentAt(address: string, host: TokenHost): LocalAgent {
   const isOther = issuer === undefined ? !!host.env("SERF_CLUSTER") : issuer !== address;
   const owner = isOther ? clusterAt(address, host) : undefined;
   return owner === undefined ? { address, host } : agentOfCluster(owner, host);
+}
+
+/**
+ * Returns the agent to use if no address or cluster is given. `SERF_TOKEN_DIR` names an agent too, and is all that the
+ * handlers of an agent without a cluster name get. The container image sets the variable even if there are no tokens, so
+ * a missing directory selects the default address.
+ * @throws {ClusterError} if the directory's agent is not running, or if its address cannot be read.
+ */
+export function defaultAgent(host: TokenHost): LocalAgent {
+  const directory = host.env("SERF_TOKEN_DIR");
+  if (!directory) return agentAt(DEFAULT_RPC_ADDRESS, host);
+  // systemd removes the directory of a stopped service.
+  const cluster = namedClusters(host).find((name) => runtimeDirectory(name) === directory);
+  if (cluster !== undefined) return agentOfCluster(cluster, host);
+  const remedy = `unset SERF_TOKEN_DIR to connect to ${DEFAULT_RPC_ADDRESS}`;
+  const read = <T>(action: () => T): T | undefined => {
+    try {
+      return action();
+    } catch (cause) {
+      // The library's `stat` throws for a missing file.
+      if ((cause as { code?: string }).code === "ENOENT") return undefined;
+      const text = `Cannot read the agent's address in SERF_TOKEN_DIR: ${
+        errorText(cause)
+      }. Set the address, or ${remedy}`;
+      throw new ClusterError(printableLine(text), { cause });
+    }
+  };
+  const { files } = host;
+  if (read(() => files.stat(directory)) === undefined) return agentAt(DEFAULT_RPC_ADDRESS, host);
+  const path = `${directory}/${ADDRESS_FILE}`;
+  const address = read(() => files.stat(path) && files.readText(path).trim());
+  if (address) return { address, host };
+  throw new StoppedClusterError(
+    printableLine(`The agent that keeps its tokens in ${directory} is not running. Start it, or ${remedy}`),
+  );
 }
 
 export function withTokenDirectory(host: TokenHost, directory: string): TokenHost {

@@ -425,7 +425,7 @@ testInit(
         await one.run(`${exports}; serf members`),
       );
     });
-    match(await one.run("serf members"), /^host1 +192\.168\.7\.1:7946 +alive +other=1\n$/);
+    match(await one.run("SERF_TOKEN_DIR= serf members"), /^host1 +192\.168\.7\.1:7946 +alive +other=1\n$/);
     const { cluster, port } = decodeSecret(await one.run(`${exports}; serf init -print`));
     deepEqual([cluster, port], ["cache", 24_719]);
   },

@@ -6,6 +6,7 @@ import {
   DEFAULT_RPC_ADDRESS,
   hasServiceUnit,
 } from "../../access/clusters.ts";
+import { SERVICE_TOKEN_DIR, tokenDirectory } from "../../access/token_files.ts";
 import { attempt } from "../../base/attempt.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { CommandContext } from "../command.ts";
@@ -15,8 +16,11 @@ export async function showConfigError({ flags, platform }: CommandContext<Platfo
   const { files, ui } = platform;
   const flagged = flags.text("rpc-addr");
   const cluster = flagged === undefined ? flags.text("cluster") ?? platform.env("SERF_CLUSTER") : undefined;
-  const address = flagged ?? (platform.env("SERF_RPC_ADDR") || DEFAULT_RPC_ADDRESS);
-  if (!cluster && address !== DEFAULT_RPC_ADDRESS || !hasServiceUnit(platform)) return;
+  const address = flagged ?? (platform.env("SERF_RPC_ADDR") || undefined);
+  const isDefault = address === undefined
+    ? [undefined, SERVICE_TOKEN_DIR].includes(tokenDirectory(platform))
+    : address === DEFAULT_RPC_ADDRESS;
+  if (!cluster && !isDefault || !hasServiceUnit(platform)) return;
   const directory = configDirectory(cluster || DEFAULT_CLUSTER);
   if (attempt(() => files.stat(directory)) === undefined) return;
   const { findFirstFault, findingText } = await import("../../daemon/validate/config_faults.ts");

@@ -2,6 +2,7 @@
  * Implements `serf init -print`, which prints the join secret. The command asks the agent for the cluster's settings.
  * If the agent is not running, the settings are read from disk.
  */
+import { SERVICE_TOKEN_DIR, tokenDirectory } from "../../access/token_files.ts";
 import { DEFAULT_CLUSTER } from "../../access/clusters.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { readSettings, resolveConfig } from "../../agent/config/config_validate.ts";
@@ -63,6 +64,9 @@ async function directoryToRead(context: CommandContext<Platform>): Promise<strin
   if (hasAddress || flags.text("rpc-addr") !== undefined) return undefined;
   const places = attempt(() => choosePlaces(chosenCluster(context) ?? DEFAULT_CLUSTER, undefined, platform));
   if (places === undefined) return undefined;
+  // SERF_TOKEN_DIR can select an agent with other files. The container image sets it to the `run` folder of these.
+  const own = [undefined, SERVICE_TOKEN_DIR, `${places.directory}/run`];
+  if (chosenCluster(context) === undefined && !own.includes(tokenDirectory(platform))) return undefined;
   const isStopped = await connectToStartingAgent(context).then((client) => void client.close(), isAbsence);
   return isStopped ? places.directory : undefined;
 }

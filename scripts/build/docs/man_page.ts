@@ -43,7 +43,8 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
     tagged(
       "SERF_TOKEN_DIR",
       "The directory where commands look for a token if none is given. It should match the agent's " +
-        "token_dir option. The default is /run/serf.",
+        "token_dir option. The default is /run/serf. If this variable is set and no address is given, commands connect to " +
+        "the agent that uses the directory.",
     ),
   ]],
   ["FILES", [

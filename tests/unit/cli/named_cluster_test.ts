@@ -3,7 +3,7 @@ import { chosenAgent } from "../../../lib/cli/chosen_agent.ts";
 import { defineCommand } from "../../../lib/cli/command.ts";
 import { givenToken, RPC_FLAGS } from "../../../lib/cli/rpc_options.ts";
 import { parseFlags } from "../../../lib/cli/flags.ts";
-import { deepEqual, equal } from "../../support/assert.ts";
+import { deepEqual, equal, throws } from "../../support/assert.ts";
 import { FakePlatform } from "../../support/fakes/platform.ts";
 
 Deno.test("with -cluster, output that suggests a command ends with a reminder to add the flag", async () => {
@@ -58,4 +58,17 @@ Deno.test("a script finds the tokens of a service that it reaches by address", (
       "SERF_TOKEN_DIR",
     );
   deepEqual(["127.0.0.1:7374", "127.0.0.1:7373"].map(directoryFor), ["/one/run", "/run/serf"]);
+});
+
+Deno.test("a command without an address uses the agent of SERF_TOKEN_DIR, and never another one", () => {
+  const files = { "/two/run/address": "127.0.0.1:7374\n", "/stopped/run/write/other": "" };
+  const addressOf = (env: Record<string, string>, ...args: string[]) =>
+    chosenAgent({ platform: new FakePlatform({ env, files }), flags: parseFlags(RPC_FLAGS, args) }).address;
+  equal(addressOf({ SERF_TOKEN_DIR: "/two/run" }), "127.0.0.1:7374");
+  equal(addressOf({ SERF_TOKEN_DIR: "/two/run", SERF_RPC_ADDR: "" }), "127.0.0.1:7374");
+  equal(addressOf({ SERF_TOKEN_DIR: "/two/run", SERF_RPC_ADDR: "a:1" }), "a:1");
+  equal(addressOf({ SERF_TOKEN_DIR: "/two/run" }, "-cluster=default"), "127.0.0.1:7373");
+  equal(addressOf({ SERF_TOKEN_DIR: "/missing" }), "127.0.0.1:7373");
+  equal(addressOf({ SERF_TOKEN_DIR: "/stopped/run" }, "-rpc-addr=a:1"), "a:1");
+  throws(() => addressOf({ SERF_TOKEN_DIR: "/stopped/run" }), /in \/stopped\/run is not running/);
 });

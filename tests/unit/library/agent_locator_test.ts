@@ -43,3 +43,27 @@ Deno.test("a client in a handler uses the handler's cluster, unless an option na
   throws(() => addressOf({ SERF_CLUSTER: "shop" }), /variable SERF_CLUSTER\. .* set SERF_RPC_ADDR/);
   throws(() => addressOf({ ...handler, SERF_RPC_ADDR: "127.0.0.1:7373" }), /name different agents/);
 });
+
+Deno.test("a client without an address uses the agent of SERF_TOKEN_DIR, and never another one", () => {
+  const host = hostWith({ SERF_TOKEN_DIR: "/two/run" });
+  // Like Node.js, and unlike the platform of the commands.
+  host.files.stat = (path) => {
+    if (!host.texts.has(path)) throw Object.assign(new Error("no such file"), { code: "ENOENT" });
+    return {};
+  };
+  const locate = agentLocator({}, host);
+  equal(locate().address, "127.0.0.1:7373");
+  host.texts.set("/two/run", "");
+  throws(locate, { code: "SERF_AGENT_UNREACHABLE", message: /in \/two\/run is not running/ });
+  host.texts.set("/two/run/address", "127.0.0.1:7374\n");
+  equal(locate().address, "127.0.0.1:7374");
+  equal(agentLocator({ address: "a:1" }, host)().address, "a:1");
+  host.files.stat = () => {
+    throw new Error("permission denied");
+  };
+  throws(locate, { code: "SERF_AGENT_UNREACHABLE", message: /SERF_TOKEN_DIR: permission denied/ });
+});
+
+Deno.test("a client with the token directory of a stopped service fails, although that directory is gone", () => {
+  throws(agentLocator({}, hostWith({ SERF_TOKEN_DIR: "/run/serf@sites" })), /'sites' does not run/);
+});

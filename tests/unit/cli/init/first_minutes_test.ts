@@ -5,7 +5,7 @@ import { ListenError, TransportError } from "../../../../lib/base/errors.ts";
 import { keyFingerprint } from "../../../../lib/agent/diagnosis/key_fingerprint.ts";
 import { decodeGoBase64 } from "../../../../lib/base/go_base64.ts";
 import { deepEqual, equal, match } from "../../../support/assert.ts";
-import { FakePlatform } from "../../../support/fakes/platform.ts";
+import { FakePlatform, inTime } from "../../../support/fakes/platform.ts";
 import { FakeAgent } from "../fake_agent.ts";
 
 const KEY = btoa("sixteen bytes ok");
@@ -243,4 +243,18 @@ Deno.test("on Windows, a new cluster stays open with a warning, and a restricted
   const second = windows();
   await second.refuses(["-dir=/d", second.join(secret)], /^This cluster restricts access.* Use -access=open/);
   await second.init("-dir=/d", second.join(secret), "-access=open");
+});
+
+Deno.test("init -print does not print the service's secret if SERF_TOKEN_DIR selects another stopped agent", async () => {
+  const host = new Host(PRIVATE, { "/two/run/write/other": "", "/etc/serf/run/write/other": "" });
+  const secret = decodeSecret(await host.init("-access=group"));
+  const print = (directory) => {
+    host.env = (name) => name === "SERF_TOKEN_DIR" ? directory : undefined;
+    host.output = host.errors = "";
+    return inTime(host, runCli(["init", "-print"], host));
+  };
+  equal(await print("/etc/serf/run"), 0);
+  deepEqual(decodeSecret(host.output), secret);
+  equal(await print("/two/run"), 1);
+  match(host.output, /in \/two\/run is not running/);
 });
