@@ -17,6 +17,8 @@ export interface AccessToken {
 const NO_TOKEN: AccessToken = { name: "", role: "admin", token: "" };
 /** Used instead of {@linkcode NO_TOKEN} once the agent has issued tokens. */
 const GUEST: AccessToken = { name: "", role: "guest", token: "" };
+/** Used instead of {@linkcode NO_TOKEN} for an HTTP client on another host. */
+export const REMOTE_GUEST: AccessToken = { ...GUEST };
 
 /**
  * The current tokens. All servers of an agent share this object. A reload replaces the tokens in it.
@@ -73,7 +75,9 @@ export class AccessTokens {
   }
 
   /** True if the token is still configured, with the same name, role and secret. */
-  isValid({ name, role, token }: AccessToken): boolean {
+  isValid(accepted: AccessToken): boolean {
+    if (accepted === REMOTE_GUEST) return this.isOpen;
+    const { name, role, token } = accepted;
     const known = this.find(token);
     return known?.name === name && known.role === role;
   }

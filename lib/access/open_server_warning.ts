@@ -7,7 +7,7 @@ import type { AccessTokens } from "./access_tokens.ts";
 /**
  * Logs a warning if other hosts can use a server without a token.
  * @param host the IP literal at which the server listens.
- * @param effect what other hosts can do, such as `send events`.
+ * @param effect what other hosts can do, such as `control this agent`.
  */
 export function warnIfOpen(
   logger: Logger,

@@ -34,6 +34,6 @@ export async function serveAgent(agent: Agent, platform: Platform, dns?: DnsCoun
     metrics,
     handlerNames,
   });
-  warnIfOpen(agent.logger, access, host, `HTTP server at ${server.url}`, "send events");
+  warnIfOpen(agent.logger, access, host, `HTTP server at ${server.url}`, "read cluster state");
   return server;
 }

@@ -41,8 +41,6 @@ const UNREAD_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Where the server listens, and which requests it accepts. */
 export interface HttpServerOptions extends AccessRules {
-  /** The IP address on which the server listens. */
-  readonly host: string;
   /** The port on which the server listens; 0 for any free port. */
   readonly port: number;
   /** Returns extra metrics to append to the `GET /metrics` response. */

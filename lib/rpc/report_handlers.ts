@@ -9,7 +9,8 @@ const RELEASED_KINDS: readonly string[] =
 export const REPORT_HANDLERS = {
   report: ({ context }) => context.backend.report(),
   services: ({ context }, name) => context.backend.services(name),
-  diagnose: ({ context, isGuest }, all) => context.backend.diagnose(all, { forGuest: isGuest }),
+  diagnose: ({ context, isGuest }, { all, forGuest }) =>
+    context.backend.diagnose(all, { forGuest: forGuest || isGuest }),
   async history({ context }, { skipsUnknown, ...period }) {
     const history = await context.backend.findHistory(period);
     const incidents = history.incidents.filter(({ kind }) => skipsUnknown || RELEASED_KINDS.includes(kind));

@@ -103,21 +103,46 @@ testHost("the permissions of the token files determine each user's role", async 
   await host.run("SERF_TOKEN_DIR=own serf tags -set a=b -rpc-addr=unix:$PWD/rpc.sock; serf tags -set a=b");
 });
 
+testHost("each agent's handlers act on their own cluster", async (host) => {
+  const handler = "-event-handler='query:mark=serf tags -set by=$SERF_SELF_NAME; echo done'";
+  await host.start(
+    `serf agent -node=two -bind=127.0.0.1:7947 -rpc-addr=127.0.0.1:7374 -token-dir=two ${handler}`,
+  );
+  // This agent has no tokens, and inherits the variable that was meant for commands.
+  await host.start(`SERF_TOKEN_DIR=two serf agent -node=one -bind=127.0.0.1 ${handler}`);
+  await host.run("SERF_TOKEN_DIR=two serf query -first -timeout=5m mark; serf query -first -timeout=5m mark");
+  match(await host.run("serf members; SERF_TOKEN_DIR=two serf members"), /^one .* by=one\ntwo .* by=two\n$/);
+  await host.run("SERF_TOKEN_DIR=two serf leave; while test -e two/address; do sleep 0.1; done");
+  match(await host.run("SERF_TOKEN_DIR=two serf members", 1), /keeps its tokens in two is not running/);
+});
+
+const FAIL = "./fail CANARY-argument";
+const FAILING_CONFIG = {
+  snapshot_path: "snapshot",
+  checks: [{ tags: { web: "80" }, command: FAIL, explain: FAIL }],
+  event_handlers: [{ command: FAIL, events: ["user:web"], retained: true }, `query:load=${FAIL}`],
+};
+/** Writes web.json, whose check and handlers fail. */
+const FAILING = `printf '#!/bin/sh\\necho CANARY-output; exit 3' >fail; chmod +x fail
+  echo '${JSON.stringify(FAILING_CONFIG)}' >web.json`;
+
+async function causeFailures(host: Host): Promise<void> {
+  await host.run("serf rollout web v1 || serf event -retain web v2; serf query load");
+  await host.until(
+    "serf doctor -format=json >found || grep '\"deployment\"' found && grep service-down found",
+  );
+}
+
+function urlsAt(port: number): string {
+  return ROUTES.filter(({ method, type }) => method === "GET" && type !== EVENTS_TYPE)
+    .map(({ path }) => `http://127.0.0.1:${port}${path.replace(/\{\w+\}/g, "web")}`).join(" ");
+}
+
 testHost(
   "no command and no route shows a guest the arguments or the output of handlers and checks",
   async (host) => {
-    const command = "./fail CANARY-argument";
-    const config = {
-      snapshot_path: "snapshot",
-      checks: [{ tags: { web: "80" }, command, explain: command }],
-      event_handlers: [{ command, events: ["user:web"], retained: true }, `query:load=${command}`],
-    };
-    await host.start(`printf '#!/bin/sh\\necho CANARY-output; exit 3' >fail; chmod +x fail
-    echo '${JSON.stringify(config)}' >web.json; ${AGENT} -config-file=web.json -http-addr=:7380`);
-    await host.run("serf rollout web v1 || serf event -retain web v2; serf query load");
-    await host.until(
-      "serf doctor -format=json >found || grep '\"deployment\"' found && grep service-down found",
-    );
+    await host.start(`${FAILING}; ${AGENT} -config-file=web.json -http-addr=:7380`);
+    await causeFailures(host);
     const commands = [
       "info",
       "status",
@@ -130,8 +155,7 @@ testHost(
       "deployed -log=web web",
       "rollout -watch web",
     ];
-    const paths = ROUTES.filter(({ method, type }) => method === "GET" && type !== EVENTS_TYPE)
-      .map(({ path }) => `http://127.0.0.1:7380${path.replace(/\{\w+\}/g, "web")}`).join(" ");
+    const paths = urlsAt(7380);
     const asked = commands.map((each) => `serf ${each.replace(/ |$/, " -format=json ")} || true`).join("; ");
     // The clients with a token are first, because the server shares results.
     match(await host.run(asked), /CANARY-argument.*CANARY-output/s);
@@ -144,6 +168,26 @@ testHost(
       equal(/.{0,200}CANARY/s.exec(shown)?.[0], undefined);
       match(shown, /service-down/);
       match(shown, /exit status 3 \(hidden without a token\)/);
+    }
+  },
+);
+
+testHost(
+  "without tokens, neither server shows another host any output, or lets it send events",
+  async (host) => {
+    await host.start(`${FAILING}; ip address add 10.9.0.2/32 dev lo
+    serf agent -node=one -bind=127.0.0.1 -config-file=web.json -http-addr=0.0.0.0:7380`);
+    await causeFailures(host);
+    await host.start("serf ui -http-addr=0.0.0.0:8000", "Dashboard");
+    for (const port of [7380, 8000]) {
+      const event =
+        `-H content-type:application/json -d '{"name":"x"}' -w '%{http_code}' http://127.0.0.1:${port}/v1/events`;
+      match(await host.run(`curl -s ${urlsAt(port)}`), /CANARY-output/);
+      equal(await host.run(`curl -s ${event}`), "204");
+      const shown = await host.run(`curl -s --interface 10.9.0.2 ${urlsAt(port)}`);
+      equal(/.{0,200}CANARY/s.exec(shown)?.[0], undefined);
+      match(shown, /^serf_service_copies[^]*service-down/m);
+      match(await host.run(`curl -s --interface 10.9.0.2 ${event}`), /including Prometheus\."}401$/);
     }
   },
 );

@@ -112,7 +112,7 @@ const NETWORK = {
     "The address of the HTTP server, which serves the API, Prometheus metrics and health checks. The " +
       "server is off by default. If you omit the host, as in ':7380', the agent listens on the loopback " +
       "address, which only this host can reach. If the agent uses tokens, API and metrics requests need an " +
-      "'Authorization: Bearer TOKEN' header.",
+      "'Authorization: Bearer TOKEN' header. If it doesn't, clients on other hosts can only read.",
   ),
   profile: option(
     {

@@ -43,7 +43,8 @@ export default defineCommand<Platform>(
       "If the agent uses tokens, the dashboard asks visitors for one. Any of the agent's tokens grants " +
       "read access. For more than read access, a visitor must enter the token that you passed to 'serf " +
       "ui'. If 'serf ui' picked up its token from a file automatically, it prints a random token to enter " +
-      "instead.",
+      "instead. Without tokens, visitors on other hosts can only read, and don't see the output of handlers and " +
+      "health checks.",
     ],
     flags: [
       flag(
@@ -62,8 +63,8 @@ export default defineCommand<Platform>(
 
 /** Adds a warning to the diagnoses of an agent that runs an earlier release. */
 class DashboardSource extends RpcSource {
-  override async diagnose(all: boolean): Promise<Diagnosis> {
-    return withAgeWarning(await super.diagnose(all), RELEASE);
+  override async diagnose(...args: Parameters<RpcSource["diagnose"]>): Promise<Diagnosis> {
+    return withAgeWarning(await super.diagnose(...args), RELEASE);
   }
 }
 
@@ -109,8 +110,10 @@ function randomToken({ random }: Platform): string {
 function accessRules(
   context: CommandContext<Platform>,
   token: string,
-): Pick<HttpServerOptions, "access" | "admit"> {
-  if (token === "") return { access: AccessTokens.of(token) };
+): Pick<HttpServerOptions, "access" | "admit" | "tokenStep"> {
+  if (token === "") {
+    return { access: AccessTokens.of(token), tokenStep: "Give the agent a token, restart 'serf ui' with it" };
+  }
   const visitors = new Visitors(
     token,
     async (other) => await RpcClient.connect(context.platform, rpcAddress(context), other),

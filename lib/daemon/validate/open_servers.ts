@@ -15,7 +15,7 @@ const TOKENS: readonly OptionField[] = ["rpcAuth", "rpcAuthFile", "readTokens", 
 /** For each server: the options that protect it, and the warning if none of them is set. */
 const SERVERS: Readonly<Partial<Record<OptionField, readonly [readonly OptionField[], string]>>> = {
   rpcAddr: [TOKENS, withoutToken("control the agent")],
-  httpAddr: [TOKENS, withoutToken("send events and queries")],
+  httpAddr: [TOKENS, withoutToken("read cluster data")],
   dnsAddr: [
     ["allowedNetworks"],
     "DNS does not use tokens, so any host that can reach this address can look up members and tags. " +

@@ -190,7 +190,7 @@ Deno.test("doctor: the exit codes follow the convention for monitoring plugins",
 Deno.test("doctor -all shows which member reaches which; -format=json has everything", async () => {
   const agent = agentWith(REPORT, [finding("error")]);
   equal(await runCli(["doctor", "-all"], agent.fake.platform), 2);
-  deepEqual(agent.bodyOf("diagnose"), { All: true });
+  deepEqual(agent.bodyOf("diagnose"), { All: true, ForGuest: false });
   match(agent.fake.stdout, /\n {2}from +1 2 3\n1 a +\\ t \+\n2 b +\(no report\)\n3 c +\(no report\)\n$/);
   const other = agentWith(REPORT, [finding("error")]);
   equal(await runCli(["doctor", "-format=json"], other.fake.platform), 2);

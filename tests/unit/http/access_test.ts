@@ -1,8 +1,9 @@
 /** Tests which requests the HTTP server accepts: by host, origin, token and role. */
-import { deepEqual, equal, ok, rejects } from "../../support/assert.ts";
+import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { AccessTokens } from "../../../lib/access/access_tokens.ts";
 import { AuditLog } from "../../../lib/access/audit_log.ts";
 import type { Role } from "../../../lib/access/roles.ts";
+import { checkAccess } from "../../../lib/http/access.ts";
 import { ROUTES } from "../../../lib/http/routes.ts";
 import { RecordingLogger } from "../../support/recording_logger.ts";
 import { FakeClock } from "../../support/fakes/rpc_backend.ts";
@@ -173,4 +174,53 @@ Deno.test("HTTP access: a reload ends the event streams of tokens that are gone"
     access.replace(new AccessTokens([{ ...grafana, token: "new" }]));
     for (const stream of [first, second]) await rejects(stream.text());
   });
+});
+
+Deno.test("HTTP access: without tokens, only a client on this host is more than a guest", () => {
+  const cases = [
+    ["0.0.0.0", "127.0.0.1:5", "admin"],
+    ["::", "[::1]:5", "admin"],
+    ["::", "[::ffff:127.0.0.1]:5", "admin"],
+    ["10.0.0.1", "10.0.0.1:5", "admin"],
+    ["fd00:0::1", "[fd00::1]:5", "admin"],
+    ["10.0.0.1", "10.0.0.2:5", "guest"],
+    ["0.0.0.0", "172.17.0.1:5", "guest"],
+    ["::", "[fe80::1%eth0]:5", "guest"],
+  ];
+  for (const [host, remote, role] of cases) {
+    const rules = { host, access: AccessTokens.of(""), names: [] };
+    equal(checkAccess(new Headers(TOKEN), rules, { command: "report" }, remote).role, role, remote);
+  }
+});
+
+Deno.test("HTTP access: without tokens, a request through a proxy can read, but change nothing", async () => {
+  await withServer({}, async ({ port }) => {
+    const post = (headers: object) =>
+      send(port, "POST /v1/events", { ...JSON_TYPE, ...headers }, '{"name":"x"}');
+    for (const name of ["Forwarded", "X-Forwarded-For", "X-Real-IP"]) {
+      const headers = { [name]: "127.0.0.1" };
+      for (const path of ["/metrics", "/readyz", "/ui/", "/v1/report", "/v1/findings"]) {
+        equal((await send(port, `GET ${path}`, headers)).status, 200, path);
+      }
+      for (const { method, path } of ROUTES.filter(({ method }) => method !== "GET")) {
+        equal((await send(port, `${method} ${path.replace("{name}", "x")}`, headers)).status, 401, path);
+      }
+      match((await post(headers)).text, /'write_tokens'.* including Prometheus/);
+    }
+    equal((await post({})).status, 204);
+  });
+});
+
+Deno.test("HTTP access: a reload keeps the streams of remote guests, unless it adds a token", () => {
+  const access = AccessTokens.of("");
+  const guest = checkAccess(
+    new Headers(),
+    { host: "::", access, names: [] },
+    { command: "stream" },
+    "10.0.0.2:5",
+  );
+  access.replace(AccessTokens.of(""));
+  ok(access.isValid(guest));
+  access.replace(AccessTokens.of("secret"));
+  ok(!access.isValid(guest));
 });

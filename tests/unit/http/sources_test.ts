@@ -281,3 +281,18 @@ Deno.test("HTTP sources: the commands that HashiCorp's agent lacks are tried aga
     server.close();
   }
 });
+
+Deno.test("HTTP sources: both have the agent hide output in a guest's diagnosis, even with an admin's connection", async () => {
+  await withSources(async (source, backend) => {
+    const diagnosis = await backend.diagnose(false);
+    let version = "3.0.0";
+    backend.diagnose = (_all, { forGuest }) =>
+      Promise.resolve({ ...diagnosis, version, unchecked: forGuest ? "hidden" : "output" });
+    equal((await source.diagnose(false, { forGuest: true })).unchecked, "hidden");
+    version = "2.0.0";
+    equal((await source.diagnose(false, { forGuest: false })).unchecked, "output");
+    if (source instanceof RpcSource) {
+      await rejects(source.diagnose(false, { forGuest: true }), { status: 501 });
+    }
+  });
+});
