@@ -171,12 +171,12 @@ export class Deployments implements RunAdmitter {
    * Plans a rollback. Except in a dry run, first stops any rollouts of the same event that share a target with it.
    * @throws the same errors as {@linkcode plan}.
    */
-  async planRollback(request: RollbackRequest, upload?: CommandUpload): Promise<Rollout> {
+  async planRollback(request: RollbackRequest): Promise<Rollout> {
     const { name, dryRun, user = "" } = request;
     checkDeployable(this.#options.serf, name);
     const stop: StopOthers = async (targets, stamp) =>
       dryRun ? undefined : await (await this.survey()).stopOn(targets, name, user, stamp);
-    return await this.#leader.planRollback(request, upload, stop);
+    return await this.#leader.planRollback(request, stop);
   }
 
   /** Finds a rollout that this agent is leading or recently led. */
@@ -258,7 +258,7 @@ export class Deployments implements RunAdmitter {
       retained: this.retained,
       logger: this.#logger,
       handlersOf: (name) => this.#state.handlersOf(name),
-      serviceTags: () => this.#options.services.deploymentTags,
+      checkTags: () => new Map(Object.entries(this.#options.services.checks?.configuredTags ?? {})),
       onChanged: () => this.#deployer.review(),
     });
   }
@@ -276,6 +276,7 @@ export class Deployments implements RunAdmitter {
       clock: platform.clock,
       platform,
       logger: this.#logger,
+      isRollingOut: (name) => this.#leases.running.some((lease) => lease.name === name),
       senderOf: (event) => sourceOf(serf, event) ?? "",
       startFault,
     };

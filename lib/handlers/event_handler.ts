@@ -35,6 +35,8 @@ export interface EventHandler {
   readonly restarts?: "agent" | "host";
   /** True if the script receives the version's files in the `SERF_FILES` directory. */
   readonly files?: boolean;
+  /** The names of the files that belong to a host and not to a version, besides `.env`. */
+  readonly secrets?: readonly string[];
   /** How long to wait for health checks to pass, unless the rollout overrides it. If unset, the default applies. */
   readonly checkMs?: number;
   /** A command that decides whether the script needs to run. It runs before any services are drained. */

@@ -31,6 +31,10 @@ export function isLamportTime(text: string): boolean {
   return /^\d{1,20}$/.test(text);
 }
 
+export function isValidName(name: string): boolean {
+  return isTextWithin(name, NAME_BYTES_MAX);
+}
+
 export function isValidEvent({ name, payload, lTime, revision }: OrderedEvent): boolean {
   return isValidRevision(revision) && isTextWithin(name, NAME_BYTES_MAX) && isLamportTime(lTime) &&
     payload.length <= USER_EVENT_BYTES_LIMIT / 3 * 4 && encodePayload(payloadOf({ payload })) === payload;

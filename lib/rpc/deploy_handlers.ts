@@ -84,19 +84,15 @@ export const DEPLOY_HANDLERS = {
     attachment.checkCommand();
     const upload = attachment.upload?.isOver ? undefined : attachment.upload;
     if (upload?.isDryRun && !request.dryRun) throw new Error("the files were sent for a dry run");
+    const files = upload ?? (request.keepFiles ? beginUpload(session, request) : undefined);
+    files?.take();
     const sent = { ...request, namedFiles: upload?.names };
-    if (request.keepFiles) {
-      const named = upload ?? beginUpload(session, request);
-      return await plan(session, request.dryRun, (deployments) => deployments.plan(sent, named));
-    }
-    const files = await upload?.finish(request.name, versionOf(request.payload));
-    return await plan(session, request.dryRun, (deployments) => deployments.plan({ ...sent, files }));
+    return await plan(session, request.dryRun, (deployments) => deployments.plan(sent, files));
   },
 
   async rollback(session, request) {
     if (!request.dryRun) await announce(session, { ...request, version: undefined, isRollback: true });
-    const upload = request.keepFiles ? beginUpload(session, request) : undefined;
-    return await plan(session, request.dryRun, (deployments) => deployments.planRollback(request, upload));
+    return await plan(session, request.dryRun, (deployments) => deployments.planRollback(request));
   },
 
   async "rollout-progress"(session, { known, stop, id }) {

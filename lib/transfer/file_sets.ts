@@ -10,7 +10,7 @@ import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { ChannelTransport, FileCrypto, FileDisk } from "../platform/platform.ts";
 import { Download } from "./download.ts";
 import { countEvicted } from "./eviction.ts";
-import { changedNames, type FileList } from "./file_list.ts";
+import { type FileList } from "./file_list.ts";
 import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.ts";
 import { FrameCodec } from "./frames.ts";
 import { PieceServer } from "./piece_server.ts";
@@ -86,6 +86,12 @@ export interface ClaimOptions {
   readonly copies?: number;
 }
 
+/** Some files of a set. */
+export interface CopyPart {
+  readonly set: FileSet;
+  readonly names: readonly string[];
+}
+
 /** Keeps a set on disk, and fetches any missing pieces. */
 export interface Claim {
   readonly set: FileSet;
@@ -95,9 +101,10 @@ export interface Claim {
   /**
    * Waits until the set is complete, with no timeout, and makes a verified copy. Also syncs the stored set, so that it
    * survives a power failure.
+   * @param parts the files to copy instead of this set's. The caller must have claimed their sets.
    * @throws {Error} if the disk is full or fails, or if {@linkcode release} was called.
    */
-  copy(): Promise<PrivateCopy>;
+  copy(parts?: readonly CopyPart[]): Promise<PrivateCopy>;
   /** Waits for the file list, with no timeout. @throws {Error} in the same cases as {@linkcode copy}. */
   list(): Promise<FileList>;
   /** Idempotent. Does not delete the copies. */
@@ -178,10 +185,9 @@ export class FileSets {
     return !found.includes(undefined);
   }
 
-  /** The names of the files that differ between two sets; undefined unless this member has both lists. */
-  changedNames(a: Digested, b: Digested): string[] | undefined {
-    const [first, second] = [a, b].map(({ digest }) => this.#entries.get(digest)?.stored.list);
-    return first && second && changedNames(first, second);
+  /** Undefined unless this member has the list. */
+  listOf({ digest }: Digested): FileList | undefined {
+    return this.#entries.get(digest)?.stored.list;
   }
 
   hasPart({ digest }: Digested): boolean {
@@ -221,7 +227,8 @@ export class FileSets {
       get progress() {
         return progressOf();
       },
-      copy: () => this.#copy(entry, claim, released.promise),
+      copy: (parts = [{ set, names: set.files.map(({ name }) => name) }]) =>
+        this.#copy(parts, () => entry.claims.has(claim), released.promise),
       list: () => this.#list(entry),
       release: () => {
         if (!entry.claims.delete(claim)) return;
@@ -312,20 +319,28 @@ export class FileSets {
     return entry.stored.list;
   }
 
-  async #copy(entry: Entry, claim: Claim, released: Promise<string>): Promise<PrivateCopy> {
-    const isWanted = () => entry.claims.has(claim) && !this.#isClosed;
-    // Reread the list from disk. It is cached in memory, so nothing else would notice if its file were missing.
-    await entry.stored.readList();
+  async #copy(
+    parts: readonly CopyPart[],
+    isClaimed: () => boolean,
+    released: Promise<string>,
+  ): Promise<PrivateCopy> {
+    if (!isClaimed()) throw new Error(RELEASED_TEXT);
+    const entries = parts.map(({ set }) => this.#entryOf(set));
+    // Reread the lists from disk. They are cached in memory, so nothing else would notice if a file were missing.
+    await Promise.all(entries.map(({ stored }) => stored.readList()));
     for (let tries = 0; tries < COPY_TRIES; tries++) {
-      const failure = entry.claims.has(claim)
-        ? await Promise.race([this.#fetch(entry), released])
-        : RELEASED_TEXT;
-      if (failure !== "") throw new Error(failure);
+      for (const entry of entries) {
+        const failure = isClaimed() ? await Promise.race([this.#fetch(entry), released]) : RELEASED_TEXT;
+        if (failure !== "") throw new Error(failure);
+      }
+      const files = parts.flatMap(({ names }, index) =>
+        entries[index]!.stored.list!.files.filter(({ name }) => names.includes(name))
+      );
       // Use a random name, so that a copy that could not be deleted is never reused.
       const directory = newCopyName(this.#context.random);
       const [copy] = await Promise.all([
-        makeCopy(this.#store, entry.stored.list!, directory, isWanted),
-        this.#store.sync(entry.stored.hashes),
+        makeCopy(this.#store, { files }, directory, () => isClaimed() && !this.#isClosed),
+        this.#store.sync(entries.flatMap(({ stored }) => stored.hashes)),
       ]);
       if (copy !== undefined) return copy;
     }

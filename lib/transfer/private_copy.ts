@@ -21,7 +21,7 @@ export interface PrivateCopy {
  */
 export async function makeCopy(
   store: PieceStore,
-  list: FileList,
+  list: Pick<FileList, "files">,
   directory: string,
   isWanted: () => boolean,
 ): Promise<PrivateCopy | undefined> {
@@ -39,7 +39,7 @@ export async function makeCopy(
 /** Keeps reading after a damaged piece, so that a single download can replace all damaged pieces. */
 async function writeFiles(
   store: PieceStore,
-  { files }: FileList,
+  { files }: Pick<FileList, "files">,
   directory: string,
   isWanted: () => boolean,
 ): Promise<string | undefined> {

@@ -83,14 +83,18 @@ export class Upload {
    * Creates the set, which the store keeps until {@linkcode close}. The digest does not depend on the file order.
    * @param base a list whose files are added to the set, without their pieces, unless an uploaded file has the same
    *   name. A later call may use a different base.
+   * @param isIncluded selects the uploaded files. Each call may select others.
    */
-  async finish(base?: FileList): Promise<FileSet> {
+  async finish(base?: FileList, isIncluded = (_name: string) => true): Promise<FileSet> {
     const { pieceBytes } = this.#options;
     await this.#endPiece();
     const uploaded = await Promise.all(
-      this.#files.map(async (file) => ({ ...file, pieces: await Promise.all(file.pieces) })),
+      this.#files.filter(({ name }) => isIncluded(name)).map(async (file) => ({
+        ...file,
+        pieces: await Promise.all(file.pieces),
+      })),
     );
-    const files = [...uploaded, ...this.keptOf(base)].sort((a, b) => compareBytewise(a.name, b.name));
+    const files = [...uploaded, ...this.#keptOf(base)].sort((a, b) => compareBytewise(a.name, b.name));
     this.#check(files);
     const { hash: digest } = await this.#storePiece(encodeFileList({ pieceBytes, files }), "list");
     this.#check(files);
@@ -98,7 +102,7 @@ export class Upload {
   }
 
   /** The files of a base that no uploaded file replaces. */
-  keptOf(base: FileList | undefined): ListedFile[] {
+  #keptOf(base: FileList | undefined): ListedFile[] {
     if (base === undefined) return [];
     if (base.pieceBytes !== this.#options.pieceBytes) {
       throw new Error("the kept files use a different piece size");

@@ -82,7 +82,7 @@ const ORDER_IN_LAYER: Readonly<Record<string, readonly string[]>> = {
     "membership", "gossip", "detector", "push_pull", "repair", "diagnosis", "inbound", "memberlist.ts",
   ],
   deploy: [
-    "model", "peers", "records", "leases", "file_sets", "host", "rollback", "fleet", "file_choice", "rollback_plan",
+    "model", "peers", "records", "leases", "secrets", "file_sets", "host", "rollback", "fleet", "file_choice", "rollback_plan",
     "leader", "status", "deployments.ts",
   ],
 };

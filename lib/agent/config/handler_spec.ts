@@ -1,4 +1,6 @@
 /** Parses event handler definitions, which can be written as strings or objects. See handlers.md. */
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
+import { FILES_MAX, isFileName } from "../../transfer/file_set.ts";
 import { parseGoDuration } from "../../base/go_duration.ts";
 import { isObject, type JsonObject } from "../../base/go_json.ts";
 import {
@@ -108,6 +110,22 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
       "files. The SERF_FILES environment variable points to the directory that contains them. Requires " +
       "'snapshot_path'. Each entry in 'events' must have the form 'user:NAME'.",
     read: (value) => ({ files: booleanOf(value) }),
+  },
+  secrets: {
+    type: "list of strings",
+    about:
+      "The names of the files that may differ between hosts, such as a private key. A host keeps the newest copy " +
+      "that was sent to it, whichever version it runs. '.env' is always a secret. If a version has several " +
+      "files and none is a secret, set an empty list. Requires 'files'.",
+    read(value) {
+      const isName = (each: unknown) =>
+        typeof each === "string" && isFileName(each) && each !== SIGNATURE_FILE;
+      check(
+        Array.isArray(value) && value.length <= FILES_MAX && value.every(isName),
+        `a list of up to ${FILES_MAX} file names, without a directory, and other than ${SIGNATURE_FILE}`,
+      );
+      return { secrets: value as string[] };
+    },
   },
   signers: {
     type: "string",
@@ -231,6 +249,9 @@ function parseObject(spec: JsonObject): EventHandler {
     throw new ConfigError(
       `${prefix}: 'files' needs 'events' to list only named user events, such as ["user:deploy"]`,
     );
+  }
+  if (handler.secrets !== undefined && !handler.files) {
+    throw new ConfigError(`${prefix}: 'secrets' needs 'files', because secrets are sent as files`);
   }
   if (handler.signers !== undefined && !handler.files) {
     throw new ConfigError(`${prefix}: 'signers' needs 'files', because the signature is sent as a file`);

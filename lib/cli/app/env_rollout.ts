@@ -16,10 +16,10 @@ import { readRequest } from "../deploy/option_flags.ts";
 import { printable } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
 import { requireSupportedAgent } from "../supported_agent.ts";
-import { askForIdleApp, groupsOf, payloadIn, versionsText } from "./current_runs.ts";
+import { askForIdleApp, payloadIn } from "./current_runs.ts";
 import { withRestartHints } from "./restart_hints.ts";
 
-const BY_HAND = "'serf rollout -keep-files -file=.env'";
+const BY_HAND = "'serf rollout -file=.env'";
 
 /** What this host knows about the application. */
 export interface LocalApp {
@@ -38,10 +38,10 @@ export function rollOutChanges(
   const { name } = app;
   return withClient(context, async (client) => {
     const agent = await requireSupportedAgent(client, "Error querying agent");
-    // A version stands for its payload. The other hosts must have the same one.
+    // A version stands for its payload.
     const version = agent.deployed?.find((each) => each.name === name)?.version ?? "";
     await announce(client, { ...readRequest(context), name, payload: encodeText(version) });
-    const run = await sharedRun(context, client, name);
+    const run = await ownRun(client, name, agent.name);
     const base = {
       ...readRequest(context),
       name,
@@ -49,20 +49,21 @@ export function rollOutChanges(
       keepFiles: true,
       keepFrom: run.files,
     };
-    const { bytes, changed } = editEnvFile(await sentEnvFile(client, app, base), changes);
+    const sent = await sentEnvFile(client, app, base);
+    const { bytes, changed } = editEnvFile(sent.bytes, changes);
     for (const [key, value] of changes) {
       if (!changed.includes(key)) {
         ui.out(`${key} ${value === undefined ? "is not set" : "already has that value"}\n`);
       }
     }
-    if (changed.length === 0) return 0;
-    ui.out(
-      printable`${base.dryRun ? "Would change" : "Changing"} ${changed.join(", ")} in ${name} ${
-        versionText(run)
-      }\n`,
-    );
+    const isRepeat = changed.length === 0;
+    if (isRepeat && !sent.isUnfinished) return 0;
+    const action = isRepeat
+      ? `${base.dryRun ? "Would finish" : "Finishing"} the last change of ${ENV_FILE}`
+      : `${base.dryRun ? "Would change" : "Changing"} ${changed.join(", ")}`;
+    ui.out(printable`${action} in ${name} ${versionText(run)}\n`);
     if (!run.isRetained) ui.err(notRetainedText(name, run));
-    const request = { ...base, autoRollback: true, retain: run.isRetained };
+    const request = { ...base, autoRollback: true, retain: run.isRetained, skipCurrent: isRepeat };
     await upload(client, request, bytes);
     const closingNote = closingNoteFor.bind(undefined, name, run);
     return await leadUploadedRollout({ ...context, reword: withRestartHints, closingNote }, client, request);
@@ -79,11 +80,11 @@ function closingNoteFor(
 ): string | undefined {
   if (!hasFailure && notStarted.length === 0) {
     return "Note: other copies of .env are now outdated, and sending one would undo this change. " +
-      "In your next rollout, use -keep-files instead of -file=.env";
+      "Omit -file=.env from your next rollout";
   }
   if (back === undefined || back.exitCode === 1) return undefined;
   // If the edited version had never worked, the rollback goes further back.
-  if (!returnsTo(plan, [edited])) {
+  if (!returnsTo(plan, edited)) {
     return "The change failed, and the rollback target was an earlier version, with its own variables. " +
       `Before you try again, run: serf deployed ${name}`;
   }
@@ -98,48 +99,27 @@ function notRetainedText(name: string, run: RunGroup): string {
   return printable`This version is not retained, so new hosts won't get it. To retain it afterwards, run: ${command}\n`;
 }
 
-async function sharedRun(context: CommandContext, client: RpcClient, name: string): Promise<RunGroup> {
-  const app = await askForIdleApp(client, name);
-  const groups = groupsOf(app, app.hosts.filter(({ run }) => run).map(({ member }) => member));
-  if (groups.length === 1) return groups[0]!.run!;
-  const advice = await undoesOnlyFiles(context, client, name, groups.map(({ run }) => run!))
-    ? `. If the last rollout was an interrupted 'serf app env', run \`serf rollback ${name}\`, and then repeat the change`
-    : "";
-  throw new CommandFailure(
-    printable`The hosts have different versions: ${versionsText(groups)}. ` +
-      `Finish or roll back the last rollout, or send each group its own file with ${BY_HAND} and -node${advice}`,
-  );
+/** The leader checks that the other hosts with this `.env` run the same version. */
+async function ownRun(client: RpcClient, name: string, self: string): Promise<RunGroup> {
+  const { hosts } = await askForIdleApp(client, name);
+  const run = hosts.find(({ member }) => member === self)?.run;
+  if (run !== undefined) return run;
+  throw new CommandFailure(`This host has no version of ${name}. Run the command on one that has`);
 }
 
-/**
- * True if the hosts differ only in their files, and a dry run shows that a rollback would return to one of these
- * versions. If the edited version had never worked, a rollback would go further back.
- */
-async function undoesOnlyFiles(
-  context: CommandContext,
-  client: RpcClient,
-  name: string,
-  runs: readonly RunGroup[],
-): Promise<boolean> {
-  if (runs.some(({ version }) => version !== runs[0]!.version)) return false;
-  const request = { ...readRequest(context), name, version: undefined, dryRun: true };
-  const plan = await client.ask("rollback", request).catch(() => undefined);
-  return returnsTo(plan, runs);
-}
-
-/** True if the plan's only rollback target is one of `runs`. */
-function returnsTo(plan: RolloutPlan | undefined, runs: readonly RunGroup[]): boolean {
+/** True if the plan's only rollback target is the version of `run`. */
+function returnsTo(plan: RolloutPlan | undefined, run: RunGroup): boolean {
   const target = plan?.wayBack;
   return target !== undefined && !target.others?.length &&
-    meantBy(target.to.version, runs.map(identityOf)).length > 0;
+    meantBy(target.to.version, [identityOf(run)]).length > 0;
 }
 
-/** Returns `.env` as it was sent. A dry run lets the leader compare this host's copy with the version's own file. */
+/** Returns `.env` as it was sent. A dry run lets the leader compare this host's copy with the one that it was sent. */
 async function sentEnvFile(
   client: RpcClient,
   app: LocalApp,
   base: Request & { payload: Uint8Array },
-): Promise<Uint8Array> {
+): Promise<{ bytes: Uint8Array; isUnfinished?: boolean | undefined }> {
   const request = { ...base, dryRun: true };
   const preview = async () =>
     (await orFail("Error planning 'serf rollout -keep-files'", client.ask("rollout", request))).kept;
@@ -149,12 +129,13 @@ async function sentEnvFile(
       `${app.name} requires signatures. Edit and sign .env, then send it with ${BY_HAND} and -file=${SIGNATURE_FILE}`,
     );
   }
-  if (!kept?.names.includes(ENV_FILE)) return NO_BYTES;
+  if (!kept?.names.includes(ENV_FILE)) return { bytes: NO_BYTES };
   await upload(client, request, app.envFile);
-  if ((await preview())?.isUnchanged) return app.envFile;
+  const compared = await preview();
+  if (compared?.isUnchanged) return { bytes: app.envFile, isUnfinished: compared.isUnfinished };
   throw new CommandFailure(
     "This host's copy of .env differs from the file that was sent. " +
-      `Try another host, or review the output of 'serf app env ${app.name}' and send it with ${BY_HAND}`,
+      `Try another host, or review the output of 'serf app env ${app.name}' and send it to its group with ${BY_HAND}`,
   );
 }
 

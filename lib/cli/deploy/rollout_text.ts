@@ -29,6 +29,7 @@ export function planLines(plan: RolloutPlan): string[] {
     [
       `Plan: ${hosts}, ${Math.min(batch, targets.length)} at a time`,
       ...absentTexts(plan),
+      ...plan.secrets ? [`It changes ${listNames(plan.secrets)}`] : [],
       ...plan.retainsByDefault ? ["It replaces the retained version"] : [],
       ...plan.fallback
         ? [
@@ -41,7 +42,7 @@ export function planLines(plan: RolloutPlan): string[] {
   ].map((line) => printableLine(line));
 }
 
-/** Such as `Kept from v1@3fa9c1d2: .env`. */
+/** Such as `Kept from v1@3fa9c1d2: app.conf`. */
 export function keptText({ from, names }: NonNullable<RolloutPlan["kept"]>): string {
   if (from === "") return "No file is kept, because the targets have no version with files";
   return printableLine(

@@ -1,206 +1,218 @@
 /**
- * Chooses the files of a rollout, gives them their origins, and refuses if the live targets show that a host would get
- * a change that was not meant for it. The choice is made when the rollout is planned, so that the transfer can start,
- * and again when its turn comes.
+ * Splits a rollout's files into a version and secrets, and refuses what is unclear. The choice is made when the rollout
+ * is planned, so that the transfer can start, and again when its turn comes.
  */
+import { ENV_FILE } from "../../app_contract/file_names.ts";
+import { listNames } from "../../base/human_text.ts";
 import type { Revision } from "../../retained/revision.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
-import {
-  type Candidate,
-  chooseSet,
-  type HostFiles,
-  ownSetOf,
-  reuseGrants,
-  ungrantedFiles,
-  unmeantFiles,
-} from "../file_sets/file_rule.ts";
-import { contentsOf } from "../file_sets/origin_finder.ts";
-import { reusableSets } from "../file_sets/set_policy.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import { askHistory } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { type Grant, namesIn, type Origins } from "../model/origins.ts";
-import type { Settings } from "../model/request.ts";
-import { versionText } from "../model/run_text.ts";
-import { KeepFilesResolver } from "./keep_files_resolver.ts";
-import { exceptionsOf, scopeOf, withChanges } from "./new_origins.ts";
-import { checkChanges, differentSetsText, unmeantRetention } from "./refusals.ts";
-import { TargetFiles } from "./target_files.ts";
+import { rolloutCommandOrPattern, selectionFlags } from "../model/advised_command.ts";
+import { changesGoodVersion } from "../model/release.ts";
+import { hasSelection, type Settings } from "../model/request.ts";
+import { DROPPED, type SecretCopy } from "../model/sends.ts";
+import { identityOf } from "../model/version_identity.ts";
+import { lastRunOf, quoted } from "../rollback/history.ts";
+import { keyIn, type Secrets, selects } from "../secrets/choice.ts";
+import { type Draft, isRepeat, sendsOf, sharedWith } from "../secrets/new_sends.ts";
+import { selectorOf } from "../secrets/selector.ts";
+import { type Command, namesVersion } from "./command.ts";
+import { checkGroups, checkPayload, checkPromotion, checkUnlisted } from "./refusals.ts";
+import { VersionChoice } from "./version_choice.ts";
 
-export class FileChoice {
-  readonly #leader: LeaderContext;
-  readonly #kept: KeepFilesResolver | undefined;
-  /** True if the command names no files, and so reuses a set of its payload. */
-  readonly #reuses: boolean;
-
-  /** @param upload the files that the client supplied, possibly none. Used only with `-keep-files`. */
-  constructor(
-    leader: LeaderContext,
-    { keepFiles, files }: Settings,
-    upload?: CommandUpload,
-    keepFrom?: string,
-  ) {
-    this.#leader = leader;
-    this.#kept = keepFiles ? new KeepFilesResolver(upload!, keepFrom) : undefined;
-    this.#reuses = !keepFiles && files === "";
-  }
-
-  /** @throws {Error} if the rollout is refused, unless a running rollout may yet change the targets' files. */
-  async atStart(fleet: Fleet, settings: Settings, isDryRun: boolean): Promise<Settings> {
-    const targets = await this.#ask(fleet, settings);
-    if (targets === undefined) return settings;
-    try {
-      return await this.#choose(fleet, settings, targets, undefined);
-    } catch (error) {
-      if (isDryRun || !this.#leader.leases.running.some(({ name }) => name === settings.name)) throw error;
-      // Until the choice is clear, no target receives another target's files.
-      return await this.#kept?.withoutBase(settings) ?? settings;
-    }
-  }
-
-  /**
-   * Makes the final choice. Call this while holding the lease.
-   * @param turn the revision of the rollout's request, and a stamp that is newer than every run so far.
-   * @throws {Error} if the rollout is refused.
-   */
-  async atTurn(fleet: Fleet, settings: Settings, turn: Turn): Promise<Settings> {
-    const targets = await this.#ask(fleet, settings);
-    return targets === undefined ? settings : await this.#choose(fleet, settings, targets, turn);
-  }
-
-  /** The targets that may refuse the files of the final choice. Without a common set, a host needs one of its own. */
-  async refusers(fleet: Fleet, settings: Settings): Promise<string[]> {
-    const { version, files, origins, meant } = settings;
-    const { hosts = [] } = await this.#ask(fleet, settings) ?? {};
-    return hosts.filter((host) =>
-      origins ? unmeantFiles(host, { version, files, origins }, meant).length > 0 : !ownSetOf(host, version)
-    ).map(({ member }) => member);
-  }
-
-  /** @returns undefined if there is nothing to choose. */
-  async #ask(fleet: Fleet, settings: Settings): Promise<TargetFiles | undefined> {
-    const { members, facts } = fleet;
-    if (!members.targets.some((member) => this.#kept || facts.get(member)!.takesFiles)) return undefined;
-    return await TargetFiles.of(this.#leader, await askHistory(this.#leader, fleet, settings, members));
-  }
-
-  async #choose(
-    fleet: Fleet,
-    asked: Settings,
-    targets: TargetFiles,
-    turn: Turn | undefined,
-  ): Promise<Settings> {
-    const { origins: _origins, meant: _meant, someSet: _someSet, retentionObstacle: _obstacle, ...bare } =
-      asked;
-    const { history, hosts } = targets;
-    const { dropped = [], namedFiles } = bare;
-    const names = [...namedFiles, ...dropped];
-    const named: Grant = { kind: "named", names, stamp: 0 };
-    const kept = await this.#kept?.choose(this.#leader, fleet, bare, targets, turn?.requested);
-    const reused = this.#reuses ? await reuseSets(this.#leader, bare, targets, named) : undefined;
-    if (reused?.length === 0) return { ...bare, files: "" };
-    if (reused !== undefined && reused.length > 1) {
-      const retentionObstacle = "the hosts have different files, and only one set can be retained";
-      return { ...bare, files: "", someSet: reused[0]!.files, meant: [named], retentionObstacle };
-    }
-
-    const settings = kept?.settings ?? (reused ? { ...bare, files: reused[0]!.files } : bare);
-    const inherited = reused?.[0] ?? await this.#describeNew(settings, targets, kept?.base);
-    const next = { ...inherited, origins: withChanges(inherited, names, targets, turn?.stamp ?? 0) };
-    const isMeant = (member: string) =>
-      history.selected!.has(member) || ungrantedFiles(member, next.origins).length === 0;
-    const scope = {
-      ...scopeOf(settings, history),
-      ...settings.retain && history.selected && exceptionsOf(history, isMeant),
-    };
-    // The exceptions also concern the files that are kept.
-    const unnamed: Grant[] = scope.except
-      ? [{ kind: "restored", names: namesIn(next.origins), stamp: 0 }]
-      : [];
-    const own = [...kept?.edits ?? [named], ...reused ? reuseGrants(next) : unnamed].map((grant) => ({
-      ...grant,
-      ...scope,
-    }));
-    const meant = [...own, ...kept?.grants ?? []];
-    checkChanges(
-      settings,
-      targets,
-      hosts.map((host) => ({ host, next, files: unmeantFiles(host, next, meant) })),
-    );
-    const isRetained = settings.retain || settings.retainsByDefault && history.value !== undefined;
-    const unmeant = isRetained ? await unmeantRetention(targets, next, meant) : undefined;
-    if (unmeant !== undefined && settings.retain) throw new Error(unmeant.refusal);
-    return {
-      ...settings,
-      origins: next.origins,
-      meant,
-      ...unmeant && { retentionObstacle: unmeant.obstacle },
-    };
-  }
-
-  async #describeNew(
-    { name, version, files }: Settings,
-    targets: TargetFiles,
-    base?: Origins,
-  ): Promise<Candidate> {
-    const list = await this.#leader.files.listOf(name, { version, files, holder: "" });
-    if (list === undefined) {
-      throw new Error("The agent cannot read the files that it was sent. Check its disk");
-    }
-    return { version, files, origins: targets.complete(contentsOf(list), base ? [base] : []) };
-  }
-}
-
-interface Turn {
+/** The revision of a rollout's request, and a stamp that is newer than every run and send so far. */
+export interface Turn {
   readonly requested: Revision;
   readonly stamp: number;
 }
 
-/**
- * Lets each target choose among the payload's sets.
- * @returns the distinct choices. If there is not exactly one, each host makes its choice again when it runs.
- * @throws {Error} if the only sets were rolled back, or if a choice would be refused.
- */
-async function reuseSets(
-  { files: { search } }: LeaderContext,
-  settings: Settings,
-  targets: TargetFiles,
-  named: Grant,
-): Promise<Candidate[]> {
-  const { name, version, dropped = [] } = settings;
-  const { hosts, history: { value } } = targets;
-  const known = await search.knownSets(name, version);
-  const sets = reusableSets(known, [value?.files, ...hosts.map((host) => ownSetOf(host, version))]);
-  if (sets.length === 0 && known.some(({ isWhole }) => isWhole)) {
-    const label = versionText({ version });
+/** Until the rollout has its turn, its sends only have to be newer than all others. */
+const PLANNED = { requested: { stamp: Number.MAX_SAFE_INTEGER }, stamp: Number.MAX_SAFE_INTEGER };
+
+export class FileChoice {
+  readonly #leader: LeaderContext;
+  readonly #upload: CommandUpload | undefined;
+  readonly #keepFrom: string;
+  #asked: Settings;
+  /** For `serf app env`: the content that the command has edited. */
+  #edited: string | undefined = undefined;
+
+  /** @param upload the files that the client supplied, possibly none. @param keepFrom see `RolloutRequest`. */
+  constructor(leader: LeaderContext, asked: Settings, upload?: CommandUpload, keepFrom = "") {
+    this.#leader = leader;
+    this.#asked = asked;
+    this.#upload = upload;
+    this.#keepFrom = asked.keepFiles ? keepFrom : "";
+  }
+
+  /**
+   * An edit by `serf app env` is for the hosts that share this host's `.env`. Call this first.
+   * @returns the settings with that selection.
+   */
+  async select(): Promise<Settings> {
+    const { name, namedFiles } = this.#asked;
+    if (this.#keepFrom === "" || !namedFiles.includes(ENV_FILE)) return this.#asked;
+    const secrets = await (await this.#leader.files.secrets.inquiry(name).askAll()).secrets();
+    const { hosts } = this.#sharedWith(secrets);
+    return this.#asked = { ...this.#asked, filterNodes: hosts.length < secrets.hosts.size ? hosts : [] };
+  }
+
+  /** @throws {Error} if the rollout is refused, unless a running rollout may yet change the targets' files. */
+  async atStart(fleet: Fleet, isDryRun: boolean): Promise<Settings> {
+    try {
+      return await this.#choose(fleet, PLANNED);
+    } catch (error) {
+      if (isDryRun || !this.#leader.leases.running.some(({ name }) => name === this.#asked.name)) throw error;
+      return this.#asked;
+    }
+  }
+
+  /** Makes the final choice. Call this while holding the lease. @throws {Error} if the rollout is refused. */
+  async atTurn(fleet: Fleet, turn: () => Turn): Promise<Settings> {
+    await fleet.askSecrets(this.#leader.files.secrets);
+    return await this.#choose(fleet, turn());
+  }
+
+  async #choose(fleet: Fleet, turn: typeof PLANNED): Promise<Settings> {
+    const { members, facts, inquiry } = fleet;
+    const settings = this.#asked;
+    if (inquiry === undefined) return settings;
+    const history = await askHistory(this.#leader, fleet, settings, members);
+    const { version, namedFiles, dropped = [], keepFiles } = settings;
+    const secretNames = inquiry.files;
+    const command: Command = {
+      settings,
+      history,
+      inquiry,
+      takers: [...history.hosts.values()].filter(({ takesFiles }) => takesFiles)
+        .map((host) => ({ ...host, runs: host.runs.filter(({ wasCurrent }) => !wasCurrent) })),
+      named: namedFiles.filter((file) => !secretNames.has(file)),
+      dropped: dropped.filter((file) => !secretNames.has(file)),
+    };
+    const uploaded: SecretCopy[] = [];
+    for (const file of namedFiles) {
+      if (secretNames.has(file)) uploaded.push(await this.#upload!.makeSecret(file));
+    }
+    const sent = [
+      ...uploaded,
+      ...dropped.filter((file) => secretNames.has(file)).map((file) => ({ file, key: DROPPED })),
+    ];
+    const { cluster: { clock, roster }, files: { secrets: { log } } } = this.#leader;
+    const to = sent.length === 0
+      ? {}
+      : await selectorOf(settings, members.selected.map((each) => inquiry.tagged(each)), clock);
+    const secrets = await inquiry.secrets(undefined, to);
+    if (this.#keepFrom !== "") this.#checkRunning(command);
+    else if (sent.length > 0 && !namesVersion(command)) checkPayload(command);
+    const chosen = await new VersionChoice(this.#leader, command, this.#upload).choose();
+    if (chosen.isPromotion && !keepFiles) checkPromotion(command, secrets);
+    checkUnlisted(command, chosen);
+
+    const common = {
+      to,
+      rank: turn.stamp,
+      stamp: turn.stamp,
+      requested: turn.requested.stamp,
+      ...namesVersion(command) && { cameWith: version },
+      by: settings.by,
+      from: roster.localMember().name,
+      atMs: Math.round(clock.wallMs()),
+      undone: [],
+    };
+    const drafts = sent.flatMap(({ file, key }): Draft[] => {
+      const draft = { ...common, file, key };
+      if (this.#edited !== undefined) return this.#editsOf(secrets, draft);
+      checkGroups(command, secrets, draft);
+      return isRepeat(secrets, draft) ? [] : [draft];
+    });
+    if (drafts.length > 0 && log.isFull) {
+      throw new Error(
+        "This agent has recorded too many sends of secrets. Select the hosts with -tag instead of -node",
+      );
+    }
+    const changesVersion = command.takers.some(({ member, runs }) =>
+      runs.length > 0 &&
+      changesGoodVersion({ version, files: chosen.settings.files }, facts.get(member)!.good, true)
+    ) || command.takers.every(({ runs }) => runs.length === 0);
+    // The version is retained already, and renewing it would return other hosts to it.
+    const isRetained = hasSelection(settings) && history.value?.version === version &&
+      chosen.ids.includes(history.value.files);
+    return {
+      ...settings,
+      ...chosen.settings,
+      ...this.#keepFrom !== "" && { kept: this.#keptByApp(secrets, chosen.settings.kept?.names, uploaded) },
+      ...isRetained && settings.retain && { retain: false, isRetainedAlready: true },
+      ...sent.length > 0 && { secrets: { sends: sendsOf(secrets, drafts, changesVersion), uploaded } },
+    };
+  }
+
+  /** The edited copy takes the place of each send that gives hosts this content, so other groups keep theirs. */
+  #editsOf(secrets: Secrets, draft: Draft): Draft[] {
+    const { sends, hosts } = this.#sharedWith(secrets);
+    // Hosts that have no `.env` yet get one by the command's own selector.
+    const hasAll = hosts.every((member) => sends.some(({ to }) => selects(to, secrets.hosts.get(member)!)));
+    return hasAll ? sends.map(({ to, rank, undone }) => ({ ...draft, to, rank, undone })) : [draft];
+  }
+
+  /** @throws {Error} if this host has missed a secret, or if the secret has changed since the first call. */
+  #sharedWith(secrets: Secrets): NonNullable<ReturnType<typeof sharedWith>> {
+    const self = this.#leader.cluster.roster.localMember().name;
+    const editor = secrets.hosts.get(self);
+    if (!editor?.runs.length) {
+      throw new Error(`This agent's host has no version of ${this.#asked.name}. Use another host`);
+    }
+    const key = keyIn(editor.runs.at(-1), ENV_FILE);
+    const shared = sharedWith(secrets, editor);
+    if ((this.#edited ??= key) !== key) {
+      throw new Error(
+        `${ENV_FILE} has changed while this command was waiting. Check the variables, and repeat it`,
+      );
+    }
+    if (shared !== undefined) return shared;
+    const flags = selectionFlags({ filterNodes: [self], filterTags: {} });
     throw new Error(
-      `The files of ${label} are not reused, because they were rolled back. Send them again with -file`,
+      `This host has missed a change of ${ENV_FILE}, so an edit of its copy would undo that. ` +
+        `Update it first, and then repeat the command: ${
+          rolloutCommandOrPattern(flags, this.#asked.name, this.#asked)
+        }`,
     );
   }
-  const described = sets.map(({ id, origins }) =>
-    targets.describe({ version, files: id, holder: "" }, origins)
-  );
-  const candidates = (await Promise.all(described)).filter((each) => each !== undefined);
-  if (candidates.length === 0) return [];
-  const choose = (host: HostFiles) => chooseSet(host, candidates, value?.files)!;
-  const all = hosts.map((host) => ({ host, next: choose(host) }));
-  const withFiles = all.filter(({ host }) => host.present);
-  // A new host goes along with the others, if they agree.
-  const choices = new Set(withFiles.map(({ next }) => next)).size === 1 ? withFiles : all;
-  const distinct = [...new Set(choices.map(({ next }) => next))];
-  const stays = dropped.find((file) => distinct.some(({ origins }) => namesIn(origins).includes(file)));
-  if (stays !== undefined) {
-    throw new Error(`To remove ${stays} from ${versionText({ version })}, add -keep-files`);
+
+  /** `serf app` rolls out only the version that is running. @throws {Error} if a target runs another one. */
+  #checkRunning({ settings: { version }, takers }: Command): void {
+    const runs = takers.flatMap((host) =>
+      lastRunOf(host) ? { ...lastRunOf(host)!, member: host.member } : []
+    );
+    const expected = runs.find((run) => run.version === version && run.files === this.#keepFrom);
+    const others = runs.filter(({ version, files, build }) =>
+      version !== expected?.version ||
+      files !== expected?.files && (build === undefined || build !== expected?.build)
+    );
+    if (expected !== undefined && others.length === 0) return;
+    const where = listNames(others.map(({ member }) => member)) || "any target";
+    throw new Error(
+      `${quoted(identityOf({ version, files: this.#keepFrom }))} is not the current version on ${where}. ` +
+        "Check 'serf deployed', then try again",
+    );
   }
-  checkChanges(
-    settings,
-    targets,
-    choices.map(({ host, next }) => ({
-      host,
-      next,
-      files: unmeantFiles(host, next, [named, ...reuseGrants(next)]),
-    })),
-  );
-  if (distinct.length > 1 && settings.retain) throw new Error(differentSetsText(settings, targets, choices));
-  return distinct;
+
+  /** Tells `serf app env` whether this host has a `.env`, and whether the uploaded one is the same. */
+  #keptByApp(
+    secrets: Secrets,
+    names: readonly string[] = [],
+    [edit]: readonly SecretCopy[],
+  ): NonNullable<Settings["kept"]> {
+    const key = keyIn(
+      secrets.hosts.get(this.#leader.cluster.roster.localMember().name)?.runs.at(-1),
+      ENV_FILE,
+    );
+    return {
+      from: `${this.#asked.version}@${this.#keepFrom}`,
+      names: edit === undefined && key !== DROPPED ? [ENV_FILE, ...names] : names,
+      isUnchanged: (edit?.key ?? key) === key,
+      ...edit !== undefined && this.#sharedWith(secrets).isUnfinished && { isUnfinished: true },
+    };
+  }
 }

@@ -2,7 +2,9 @@
 import { listNames } from "../../base/human_text.ts";
 import type { SetSearch } from "../file_sets/set_search.ts";
 import type { RolloutPlan } from "../model/progress.ts";
-import { replacesValue, type Settings } from "../model/request.ts";
+import type { Fleet } from "../fleet/fleet.ts";
+import { replacesValue } from "../fleet/member_selection.ts";
+import type { Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { HostFacts } from "../peers/calls.ts";
@@ -29,8 +31,7 @@ export async function checkRollbackFiles(
   const others = plan.wayBack!.others?.filter(({ members }) =>
     members.some((member) => facts.get(member)?.takesFiles)
   );
-  // A set that `-keep-files` has just made consists of two sets that were checked then.
-  const isNeeded = receiversOf(plan, facts).length > 0 && settings.kept === undefined;
+  const isNeeded = receiversOf(plan, facts).length > 0;
   for (const needed of [...isNeeded ? [settings] : [], ...others ?? []]) {
     if (needed.files !== "" && !await hasWholeSet(search, settings.name, needed)) throw new FilesGone(needed);
   }
@@ -52,7 +53,9 @@ export async function hasWholeSet(
  */
 export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Facts): void {
   const receivers = receiversOf(plan, facts);
-  if (settings.files !== "" || settings.someSet !== undefined || receivers.length === 0) return;
+  if (
+    settings.files !== "" || settings.someSet !== undefined || settings.hasNoFiles || receivers.length === 0
+  ) return;
   throw new Error(
     `No live member has the files of ${versionText(settings)}, so it would fail on ${
       listNames(receivers)
@@ -65,19 +68,21 @@ export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Fa
  * Adds file-related warnings to the plan.
  * @throws {Error} if the rollout has files, but no target accepts them.
  */
-export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts): RolloutPlan {
-  const { name, files } = settings;
-  if (files === "" || plan.targets.length === 0) return plan;
+export function checkFiles(settings: Settings, plan: RolloutPlan, fleet: Fleet): RolloutPlan {
+  const { name, files, namedFiles, keepFiles } = settings;
+  const { facts } = fleet;
+  if (files === "" && namedFiles.length === 0 && !keepFiles || plan.targets.length === 0) return plan;
   const without = plan.targets.filter((member) => !facts.get(member)?.takesFiles);
   if (without.length === plan.targets.length) {
     throw new Error(
       `No target accepts files. Add "files": true to the handler for 'user:${name}', and reload the agents`,
     );
   }
-  const isOtherSetRetained = !replacesValue(settings) && plan.targets.some((member) => {
-    const { version, files: retained = files } = facts.get(member)!.retained ?? {};
-    return version === settings.version && retained !== files;
-  });
+  const isOtherSetRetained = files !== "" && !settings.isRetainedAlready && !replacesValue(fleet, settings) &&
+    plan.targets.some((member) => {
+      const { version, files: retained = files } = facts.get(member)!.retained ?? {};
+      return version === settings.version && retained !== files;
+    });
   const alone = `the files will not be sent with the payload to ${
     listNames(without)
   }, where no handler sets 'files'`;

@@ -2,7 +2,8 @@
 import { FLAG, listOf, NUMBER, objectOf, type Of, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../transfer/file_set.ts";
 import { REVISION_FIELD } from "../../retained/revision.ts";
-import { ORIGINS, SENT_SET } from "../model/origins.ts";
+import { BUILD } from "../model/release.ts";
+import { SENT_SET } from "../model/origins.ts";
 
 /** A file set that a member has used to deploy a version. */
 const KNOWN_SET = objectOf({
@@ -11,35 +12,25 @@ const KNOWN_SET = objectOf({
   stamp: NUMBER,
   isTakenBack: FLAG,
   isWhole: FLAG,
-});
+  /** True if the member's last run, or else its last success, had this set. */
+  isRunning: FLAG,
+  hasWorked: FLAG,
+  build: BUILD,
+}, ["isRunning", "hasWorked", "build"]);
 export type KnownSet = Of<typeof KNOWN_SET>;
 
 /**
  * Asks which file sets a member knows for a version. Hosts also use this request to find a retained value's set. The
- * value itself has no field for the set, and the previous release would strip a new one.
+ * value itself has no field for the set.
  */
 export const FIND = {
   kind: "files-find",
   request: objectOf({ name: TEXT, version: TEXT, id: TEXT, revision: REVISION_FIELD }, ["id", "revision"]),
-  /**
-   * `match` is the set with the given `id`. Without an `id`, it is the set deployed at `revision`, and may be empty.
-   * With a `revision`, `takers` has the hosts that were sent files, as far as the member still knows them.
-   */
-  reply: objectOf({ match: storedAs("placed", SENT_SET), sets: listOf(KNOWN_SET), takers: listOf(TEXT) }, [
-    "match",
-    "takers",
-  ]),
+  /** `match` is the set with the given `id`. Without an `id`, it is the set deployed at `revision`, and may be empty. */
+  reply: objectOf({ match: storedAs("placed", SENT_SET), sets: listOf(KNOWN_SET) }, ["match"]),
 };
 export type FindRequest = Of<typeof FIND.request>;
 export type FindReply = Of<typeof FIND.reply>;
-
-/** Gives a target the origins of a set whose rollout has succeeded. Idempotent. */
-export const CONFIRM = {
-  kind: "files-confirm",
-  request: objectOf({ name: TEXT, id: TEXT, revision: REVISION_FIELD, origins: ORIGINS }),
-  reply: objectOf({}),
-  isOptional: true,
-};
 
 /** Asks whether a member has all or part of a file set. */
 export const HOLDS = {

@@ -2,7 +2,8 @@
  * Receives the files that a client uploads for a rollout. The files are kept until the client has disconnected and the
  * rollout has finished.
  */
-import type { FileList } from "../../transfer/file_list.ts";
+import { contentKey, type SecretCopy } from "../model/sends.ts";
+import { contentOf, type FileList } from "../../transfer/file_list.ts";
 import type { FileSet, NamedSize } from "../../transfer/file_set.ts";
 import type { Claim } from "../../transfer/file_sets.ts";
 import type { Upload, UploadUse } from "../../transfer/upload.ts";
@@ -21,7 +22,7 @@ export class CommandUpload {
   readonly #claims: FileClaims;
   readonly #search: SetSearch;
   readonly #upload: Promise<Upload>;
-  /** One per file set created. There is more than one only if the base changed during a wait. */
+  /** One per file set created. The files are chosen again when the rollout gets its turn. */
   readonly #made: Claim[] = [];
   /** The earlier sets that this agent fetches for the targets. */
   readonly #relayed: Claim[] = [];
@@ -56,27 +57,36 @@ export class CommandUpload {
     this.#names.add(name);
   }
 
-  /**
-   * Finishes the upload and claims its file set. If a member has already deployed the same files with this version, the
-   * existing set ID is reused, so that identical files have the same ID.
-   * @returns the set ID.
-   * @throws the first error that occurred during the upload.
-   */
-  async finish(name: string, version: string): Promise<string> {
-    const claim = await this.#makeSet(name, version, undefined);
-    if (claim.progress.isWhole || this.isDryRun) return claim.set.id;
-    throw new Error(
-      "the files were corrupted on the agent's disk. Check the disk, or use -rpc-addr to connect to another agent",
-    );
+  /** Marks the files as taken, so that the client's next rollout does not use them. */
+  take(): void {
+    this.#isOver = true;
   }
 
   /**
-   * Like {@linkcode finish}, but also includes the remaining files from a list, whose contents this agent doesn't fetch.
-   * @returns the set ID, and the names of the files kept from the list.
+   * Makes and claims a version's set. If a member has already deployed the same files with this version, the existing
+   * set ID is reused, so that identical files have the same ID.
+   * @param names the uploaded files that belong to the version.
+   * @param base more files, whose contents this agent doesn't fetch.
+   * @throws the first error that occurred during the upload.
    */
-  async finishWith(name: string, version: string, base: FileList): Promise<{ id: string; kept: string[] }> {
-    const { set } = await this.#makeSet(name, version, base);
-    return { id: set.id, kept: (await this.#upload).keptOf(base).map((file) => file.name) };
+  async makeVersion(
+    name: string,
+    version: string,
+    names: readonly string[],
+    base?: FileList,
+  ): Promise<FileSet> {
+    const made = await (await this.#upload).finish(base, (file) => names.includes(file));
+    return (await this.#claim(made, await this.#search.knownSets(name, version), base !== undefined)).set;
+  }
+
+  /** Makes and claims a set with only this secret. @throws like {@linkcode makeVersion}. */
+  async makeSecret(file: string): Promise<SecretCopy> {
+    const claim = await this.#claim(
+      await (await this.#upload).finish(undefined, (each) => each === file),
+      [],
+      false,
+    );
+    return { file, key: contentKey(contentOf(await claim.list(), file)!), set: claim.set };
   }
 
   /** Fetches a set unless its holder has it. Targets look for the new set, so they would not find this one's files. */
@@ -93,18 +103,19 @@ export class CommandUpload {
     this.#upload.then((upload) => upload.close(), () => {});
   }
 
-  async #makeSet(name: string, version: string, base: FileList | undefined): Promise<Claim> {
-    const made = await (await this.#upload).finish(base);
-    const known: { readonly set: FileSet }[] = [
-      ...await this.#search.knownSets(name, version),
-      ...this.#made,
-    ];
-    const set = known.find(({ set }) => set.digest === made.digest)?.set ?? made;
+  async #claim(
+    made: FileSet,
+    known: readonly { readonly set: FileSet }[],
+    isListOnly: boolean,
+  ): Promise<Claim> {
     if (this.#isClosed) throw new Error("the upload has ended");
-    const claim = this.#claims.claim(set, "", { isListOnly: base !== undefined || this.isDryRun });
+    const set = [...known, ...this.#made].find(({ set }) => set.digest === made.digest)?.set ?? made;
+    const claim = this.#claims.claim(set, "", { isListOnly: isListOnly || this.isDryRun });
     this.#made.push(claim);
-    this.#isOver = true;
     await claim.loaded;
-    return claim;
+    if (claim.progress.isWhole || isListOnly || this.isDryRun) return claim;
+    throw new Error(
+      "the files were corrupted on the agent's disk. Check the disk, or use -rpc-addr to connect to another agent",
+    );
   }
 }

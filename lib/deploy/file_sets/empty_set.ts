@@ -1,6 +1,6 @@
 /**
- * Defines a file set that contains no files. It is used to roll back to a version that was deployed without files. If
- * the handler expects files, it receives an empty directory. The empty set is never saved in deployment records.
+ * Defines a file set that contains no files. It stands for a version that was deployed without files, or
+ * with only secrets. The empty set is never saved in deployment records.
  */
 import type { FileSet } from "../../transfer/file_set.ts";
 

@@ -6,30 +6,33 @@ import { NO_FILE_SOURCE } from "../../base/recognized_texts.ts";
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { filesText } from "../../transfer/file_set.ts";
-import type { Claim } from "../../transfer/file_sets.ts";
 import type { PrivateCopy } from "../../transfer/private_copy.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import type { SentSet } from "../model/origins.ts";
+import type { SecretUse } from "../model/sends.ts";
+import type { RecordedFiles } from "../records/record.ts";
+import type { RunClaim } from "./file_claims.ts";
 import { STALL_MS } from "./calls.ts";
-import { unlessEmpty } from "./empty_set.ts";
-import { UnmeantFiles } from "./set_admission.ts";
+import { isEmptySet, unlessEmpty } from "./empty_set.ts";
+import { RefusedFiles } from "./set_admission.ts";
 
 const POLL_MS = 1_000;
 /** If no piece arrives for this long, users are told that the transfer has stalled. */
 const QUIET_MS = 10_000;
 
+export type RunFiles = RunClaim & { readonly secrets: readonly SecretUse[] };
+
 export class FetchAndCopyTask {
   /** True once a handler has taken a copy. */
   isUsed = false;
-  /** True if the last attempt failed because the files are not meant for this host. */
+  /** True if the last attempt failed because this host refuses the files. */
   isRefused = false;
   readonly #clock: Clock;
-  readonly #claimSet: () => Promise<Claim | undefined>;
+  readonly #claimSet: () => Promise<RunFiles | undefined>;
   readonly #advice: string;
   readonly #unused: PrivateCopy[] = [];
   readonly #used: PrivateCopy[] = [];
   readonly #closed = Promise.withResolvers<void>();
-  #claim: Claim | undefined = undefined;
+  #claim: RunFiles | undefined = undefined;
   /** The copy operation in progress. Resolves to an error message, or "" on success. */
   #copying: Promise<string> | undefined = undefined;
   #failure = "";
@@ -39,7 +42,7 @@ export class FetchAndCopyTask {
    * @param claimSet finds and claims the file set. Returns undefined if no member currently has the set.
    * @param advice tells the user what to do if the files don't arrive.
    */
-  constructor(clock: Clock, claimSet: () => Promise<Claim | undefined>, advice: string) {
+  constructor(clock: Clock, claimSet: () => Promise<RunFiles | undefined>, advice: string) {
     this.#clock = clock;
     this.#claimSet = claimSet;
     this.#advice = advice;
@@ -55,9 +58,11 @@ export class FetchAndCopyTask {
     return presentBytes > 0 ? "" : this.#failure;
   }
 
-  /** The run's file set. Undefined until it is found, or if the version has no files. */
-  get set(): SentSet | undefined {
-    return unlessEmpty(this.#claim?.set);
+  /** What the run's record says about its files. Empty until they are found. */
+  get recorded(): RecordedFiles {
+    const { set, secrets = [] } = this.#claim ?? {};
+    const files = unlessEmpty(set);
+    return { ...files && { files }, ...secrets.length > 0 && { secrets } };
   }
 
   get hasCopy(): boolean {
@@ -109,19 +114,18 @@ export class FetchAndCopyTask {
       if (!this.#isClosed) this.#unused.push(await this.#claim.copy());
       return "";
     } catch (error) {
-      this.isRefused = error instanceof UnmeantFiles;
+      this.isRefused = error instanceof RefusedFiles;
       return errorText(error);
     } finally {
       if (this.#isClosed) this.close();
     }
   }
 
-  #lostText({ set, progress: { holderError } }: Claim): string {
+  #lostText({ set, progress: { holderError } }: RunClaim): string {
+    const what = isEmptySet(set) ? "its secrets" : filesText(set);
     if (holderError !== undefined) {
-      return `it cannot fetch ${
-        filesText(set)
-      } from ${holderError}. Check that agent and its network connection`;
+      return `it cannot fetch ${what} from ${holderError}. Check that agent and its network connection`;
     }
-    return `${NO_FILE_SOURCE} has sent the missing pieces of ${filesText(set)}. ${this.#advice}`;
+    return `${NO_FILE_SOURCE} has sent the missing pieces of ${what}. ${this.#advice}`;
   }
 }

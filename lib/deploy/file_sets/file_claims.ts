@@ -9,12 +9,12 @@ import type { Clock } from "../../base/ports.ts";
 import { listOf } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { FileList } from "../../transfer/file_list.ts";
-import { FILE_SET, type FileSet, isValidSet, PIECE_BYTES } from "../../transfer/file_set.ts";
+import { FILE_SET, type FileSet, isValidSet } from "../../transfer/file_set.ts";
 import type { Claim, ClaimOptions, FileSets, KeptSets, Progress } from "../../transfer/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { OFFER_MS } from "./calls.ts";
-import { EMPTY_SET } from "./empty_set.ts";
+import type { ChosenSecret } from "../secrets/choice.ts";
 import { firstOfEachSet } from "./set_policy.ts";
 
 const KEY = "files claimed";
@@ -32,6 +32,9 @@ export interface SetOwner {
   /** The sets that the records and the retained values need. */
   needed(): KeptSets;
 }
+
+/** The files of one run. `progress` is that of the first set that is incomplete. */
+export type RunClaim = Omit<Claim, "list">;
 
 export class FileClaims {
   /** The store. It is undefined until {@linkcode open} has succeeded. */
@@ -102,7 +105,7 @@ export class FileClaims {
       get progress() {
         return inner?.progress ?? { ...NOT_BEGUN, failure };
       },
-      copy: async () => await (await opened()).copy(),
+      copy: async (parts) => await (await opened()).copy(parts),
       list: async () => await (await opened()).list(),
       release: () => {
         this.#claims.delete(claim);
@@ -128,15 +131,38 @@ export class FileClaims {
     return list;
   }
 
-  /** Returns a placeholder claim that has nothing to keep or fetch. */
-  claimEmptySet(): Claim {
+  /**
+   * Claims a run's version and its secrets as one.
+   * @param hidden the files of the version's set that the handler must not get.
+   * @param holder a member that probably has the version's set, or "".
+   */
+  claimForRun(
+    set: FileSet,
+    hidden: readonly string[],
+    secrets: readonly ChosenSecret[],
+    holder: string,
+    copies: number,
+  ): RunClaim {
+    const names = set.files.map(({ name }) => name).filter((name) => !hidden.includes(name));
+    const parts = [
+      ...names.length > 0 ? [{ set, names, holder }] : [],
+      ...secrets.flatMap((each) =>
+        each.set ? { set: each.set, names: [each.file], holder: each.holder || holder } : []
+      ),
+    ];
+    const claims = parts.map((part) => this.claim(part.set, part.holder, { copies }));
+    const loaded = Promise.all(claims.map((claim) => claim.loaded));
     return {
-      set: EMPTY_SET,
-      loaded: Promise.resolve(),
-      progress: { ...NOT_BEGUN, isWhole: true },
-      copy: async () => await (await this.open()).emptyCopy(),
-      list: () => Promise.resolve({ pieceBytes: PIECE_BYTES, files: [] }),
-      release: () => {},
+      set,
+      loaded,
+      get progress() {
+        return claims.find(({ progress }) => !progress.isWhole)?.progress ?? { ...NOT_BEGUN, isWhole: true };
+      },
+      copy: async () => {
+        await loaded;
+        return await (claims[0]?.copy(parts) ?? (await this.open()).emptyCopy());
+      },
+      release: () => claims.forEach((claim) => claim.release()),
     };
   }
 

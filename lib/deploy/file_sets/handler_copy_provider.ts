@@ -1,6 +1,6 @@
 /** Gives each handler its own copy of a deployment's files. Nothing is downloaded until a handler needs the files. */
 import type { HandlerFiles } from "../../handlers/script_queue.ts";
-import type { SentSet } from "../model/origins.ts";
+import type { RecordedFiles } from "../records/record.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import type { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
 
@@ -26,9 +26,9 @@ export class HandlerCopyProvider {
     this.#request = request;
   }
 
-  /** The run's file set. Undefined until it is found. */
-  get set(): SentSet | undefined {
-    return this.#files?.set;
+  /** See {@linkcode FetchAndCopyTask.recorded}. */
+  get recorded(): RecordedFiles {
+    return this.#files?.recorded ?? {};
   }
 
   /** Why the files are not arriving, or "" if nothing is wrong. */
@@ -36,7 +36,7 @@ export class HandlerCopyProvider {
     return this.#files?.fault ?? "";
   }
 
-  /** True if the files are not meant for this host. */
+  /** True if this host refuses the files. */
   get isRefused(): boolean {
     return this.#files?.isRefused ?? false;
   }

@@ -8,12 +8,11 @@
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
-import type { Of } from "../../base/schema.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
 import type { Tags } from "../../checks/check_spec.ts";
 import { fitting } from "../../peers/peer_calls.ts";
 import { sleep } from "../../support/timing.ts";
-import type { FileList } from "../../transfer/file_list.ts";
+import { changedNames, contentOf, type FileList } from "../../transfer/file_list.ts";
 import type { FileSet } from "../../transfer/file_set.ts";
 import type { FileSets, KeptSets } from "../../transfer/file_sets.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
@@ -22,17 +21,19 @@ import type { Serf } from "../../serf/serf.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { type RetainedEntry, versionIn } from "../../retained/entry.ts";
 import { deploymentText } from "../model/labels.ts";
-import { isValidOrigins, type SentSet } from "../model/origins.ts";
+import type { SentSet } from "../model/origins.ts";
+import { contentKey, separatesSecrets, shortHash } from "../model/sends.ts";
+import { chooseSecrets, type HostChoice } from "../secrets/host_choice.ts";
+import { LocalSecrets } from "../secrets/local_secrets.ts";
 import type { Settings } from "../model/request.ts";
 import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { Cluster } from "../peers/cluster.ts";
-import { begunRuns } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../../retained/retained_values.ts";
 import { CatchUpPrefetcher } from "./catch_up_prefetcher.ts";
-import { CHANGES, CONFIRM, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
+import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { type Base, CommandUpload } from "./command_upload.ts";
 import { CopyUsers } from "./copy_users.ts";
 import { isEmptySet, unlessEmpty } from "./empty_set.ts";
@@ -41,8 +42,8 @@ import { FileDistribution } from "./file_distribution.ts";
 import { Offers } from "./offers.ts";
 import { type FileSupport, openSets } from "./open_store.ts";
 import { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
-import { admitSet } from "./set_admission.ts";
-import { firstOfEachSet, usesOf } from "./set_policy.ts";
+import { admit, type Admitted } from "./set_admission.ts";
+import { firstOfEachSet, runningWith, setOf, usesOf } from "./set_policy.ts";
 import { SetRetention } from "./set_retention.ts";
 import { SetSearch } from "./set_search.ts";
 import { ValueSets } from "./value_sets.ts";
@@ -50,7 +51,6 @@ import { ValueSets } from "./value_sets.ts";
 /** A FIND reply lists this many of a version's newest sets, plus any older sets that the host still has. */
 const KNOWN_MAX = 8;
 const KNOWN_BYTES_MAX = 32_000;
-const TAKERS_BYTES_MAX = 4_000;
 const REJOIN_TRIES = 15;
 const REJOIN_PAUSE_MS = 2_000;
 
@@ -65,8 +65,8 @@ export interface LocalSetManagerOptions {
   readonly logger: Logger;
   /** The handlers that match a rollout of this event. */
   handlersOf(name: string): readonly EventHandler[];
-  /** The tags that this host's health checks give it for deployments. */
-  serviceTags(): Tags;
+  /** The tags of all configured health checks. */
+  checkTags(): Tags;
   /** Called when a catch-up's files become ready or overdue. */
   onChanged(): void;
 }
@@ -74,13 +74,17 @@ export interface LocalSetManagerOptions {
 export class LocalSetManager {
   readonly search: SetSearch;
   readonly copyUsers: CopyUsers;
+  readonly secrets: LocalSecrets;
   readonly #options: LocalSetManagerOptions;
   readonly #claims: FileClaims;
   readonly #retention: SetRetention;
   readonly #offers: Offers;
+  readonly #started: Promise<void>;
   readonly #valueSets: ValueSets;
   /** A prefetcher for each retained value whose catch-up is due. */
   readonly #awaited = new Map<RetainedEntry, CatchUpPrefetcher>();
+  /** False until the stored sets have been read, or have turned out to be missing or unreadable. */
+  #isReady = false;
 
   constructor(options: LocalSetManagerOptions) {
     const { cluster, support, extras, logger } = options;
@@ -92,6 +96,18 @@ export class LocalSetManager {
     this.search = new SetSearch(cluster);
     this.copyUsers = new CopyUsers(support.platform, extras);
     this.#valueSets = new ValueSets(extras, (name) => options.retained.table.valueOf(name)?.revision);
+    this.secrets = new LocalSecrets({
+      ...options,
+      store: {
+        isReady: () => this.#isReady,
+        hasWhole: (set) => this.#hasWhole(set),
+        keyOf: (set, file) => this.#keyOf(set, file),
+        retainedStamp: (name, { id }) =>
+          this.#retainedSet(name)?.id === id
+            ? options.retained.table.valueOf(name)!.revision.stamp
+            : undefined,
+      },
+    });
     this.#retention = new SetRetention({
       clock,
       logger,
@@ -100,24 +116,27 @@ export class LocalSetManager {
       retained: options.retained,
       versionsKept: support.versionsKept,
       retainedSet: (name) => this.#retainedSet(name),
+      secretSets: (name, versions) => this.secrets.keptSets(name, versions),
       takesFiles: (name) => this.#copiesFor(name) > 0,
       review: () => this.#claims.review(),
     });
     this.#claims = new FileClaims(clock, extras, { open, needed: () => this.#retention.update() });
     this.#offers = new Offers(clock, this.#claims, (name) => this.#copiesFor(name));
-    calls.serve(FIND, (request) => this.#find(request));
+    calls.serve(
+      FIND,
+      (request, agentVersion) =>
+        separatesSecrets(agentVersion) || !this.secrets.log.has(request.name)
+          ? this.#find(request)
+          : { sets: [] },
+    );
     calls.serve(
       HOLDS,
       (set) => ({ isWhole: this.#hasWhole(set), hasPart: this.sets?.hasPart(set) ?? false }),
     );
     calls.serve(CHANGES, ({ name, id }) => ({ names: this.#changedNames(name, id) }));
-    calls.serve(CONFIRM, (request) => {
-      this.#confirm(request);
-      return {};
-    });
     calls.serve(OFFER, (offer) => this.#offers.answer(offer));
     // Deferred because the owner cannot look up handlers until its own constructor has returned.
-    queueMicrotask(() => this.#start());
+    this.#started = Promise.resolve().then(() => this.#start());
   }
 
   /** Undefined as long as this agent has no files. */
@@ -143,6 +162,21 @@ export class LocalSetManager {
   storedSets(name: string): string[] | undefined {
     const sets = this.#options.records.of(name).runs.flatMap(({ files }) => files ?? []);
     return this.sets && [...new Set(sets.filter((set) => this.#hasWhole(set)).map(({ id }) => id))];
+  }
+
+  /** See {@linkcode BUILD}. */
+  buildOf(name: string, set: SentSet | undefined): { build?: string } {
+    const secrets = this.secrets.filesOf(name);
+    if (!set?.files.some((file) => secrets.has(file.name))) return {};
+    const keys = set.files.filter((file) => !secrets.has(file.name))
+      .map((file) => [file.name, this.#keyOf(set, file.name)?.split(".")[0] ?? set.id]);
+    return { build: shortHash(JSON.stringify(keys)) };
+  }
+
+  /** See {@linkcode chooseSecrets}. */
+  async presentSecrets(name: string, peersMax: number): Promise<HostChoice> {
+    await this.#started;
+    return await chooseSecrets(this.#options.cluster, this.secrets, { name, witnesses: [], peersMax });
   }
 
   /** @returns undefined if no live member can provide the set's file list. */
@@ -204,7 +238,9 @@ export class LocalSetManager {
   forRun(request: RunRequest): FetchAndCopyTask {
     const isRequested = ({ revision }: RetainedEntry) => isSameRevision(revision, request.revision);
     const [, awaited] = [...this.#awaited].find(([value]) => isRequested(value)) ?? [];
-    return request.trigger === "catch-up" && awaited !== undefined ? awaited.files : this.#newFiles(request);
+    return request.trigger === "catch-up" && !request.isForSecrets && awaited !== undefined
+      ? awaited.files
+      : this.#newFiles(request);
   }
 
   /** Call this when a run ends. A catch-up's files are kept for its next attempt if no handler has used them. */
@@ -250,10 +286,10 @@ export class LocalSetManager {
    * Keeps the file set of a rollout that succeeded here without using it, for example because of `only_if`. If the
    * rollout is retained, other hosts may later need to fetch the set from this host.
    */
-  keepSetOfSkippedRun({ name, revision, files = "", origins }: RunRequest): void {
+  keepSetOfSkippedRun({ name, revision, files = "" }: RunRequest): void {
     const set = this.#claims.claimed(files);
     if (set === undefined || this.#copiesFor(name) === 0) return;
-    this.linkSet(name, revision!, { ...set, ...origins && { origins } });
+    this.linkSet(name, revision!, set);
     this.#offers.keepUntilExpiry(set);
   }
 
@@ -286,15 +322,22 @@ export class LocalSetManager {
 
   #newFiles(request: RunRequest): FetchAndCopyTask {
     const claim = async () => {
-      let set = await this.#admit(request);
+      let admitted = await this.#admit(request);
       // An event from before a restart is due before the agent has found the members that have its files.
-      for (let tries = request.isRestored ? REJOIN_TRIES : 0; set === undefined && tries > 0; tries--) {
+      for (let tries = request.isRestored ? REJOIN_TRIES : 0; admitted === undefined && tries > 0; tries--) {
         await sleep(this.#options.cluster.clock, REJOIN_PAUSE_MS);
-        set = await this.#admit(request);
+        admitted = await this.#admit(request);
       }
-      if (set === undefined) return undefined;
-      if (isEmptySet(set)) return this.#claims.claimEmptySet();
-      return this.#claims.claim(set, request.from, { copies: this.#copiesFor(request.name) });
+      if (admitted === undefined) return undefined;
+      const { set, hidden, secrets } = admitted;
+      const claim = this.#claims.claimForRun(
+        set,
+        hidden,
+        secrets,
+        request.from,
+        this.#copiesFor(request.name),
+      );
+      return Object.assign(claim, { secrets: secrets.map(({ holder: _, ...use }) => use) });
     };
     const flags = request.trigger === "catch-up" ? "-retain -file" : "-file";
     const advice = request.trigger === "rollout" && request.intent !== "rollback"
@@ -303,69 +346,51 @@ export class LocalSetManager {
     return new FetchAndCopyTask(this.#options.cluster.clock, claim, advice);
   }
 
-  async #admit(request: RunRequest): Promise<SentSet | undefined> {
-    const { cluster: { clock }, records, retained, serf, serviceTags } = this.#options;
+  async #admit(request: RunRequest): Promise<Admitted | undefined> {
+    const { cluster, records, handlersOf } = this.#options;
     const { name } = request;
-    const self = serf.localMember();
-    const value = retained.table.valueOf(name);
-    const retainedSet = this.#retainedSet(name);
+    await this.#started;
     if (this.#keepsSets()) await this.#claims.open();
-    return await admitSet({
-      clock,
-      records,
+    return await admit({
+      cluster,
+      runs: records.markedRuns(name),
       search: this.search,
-      self: { name: self.name, tags: new Map([...self.tags, ...serviceTags()]) },
-      retained: retainedSet && { files: retainedSet.id, revision: value!.revision },
-      isRetained: isSameRevision(value?.revision, request.revision),
-      listOf: (set) => this.listOf(name, set),
+      secrets: this.secrets,
+      retained: this.#retainedSet(name)?.id,
+      needsSignature: handlersOf(name).some(({ signers }) => signers !== undefined),
       onRetainedSet: (set) => this.linkSet(name, request.revision!, set),
     }, request);
-  }
-
-  /** Answers {@linkcode CONFIRM}. */
-  #confirm({ name, id, revision, origins }: Of<typeof CONFIRM.request>): void {
-    if (!isValidOrigins(origins)) return;
-    const { records } = this.#options;
-    const last = begunRuns(records.of(name)).at(-1);
-    const linked = this.#valueSets.at(name, revision);
-    if (linked?.id === id) this.#valueSets.put(name, revision, { ...linked, origins });
-    for (const run of records.of(name).runs) {
-      if (run.files?.id !== id || run !== last && !isSameRevision(run.revision, revision)) continue;
-      records.put(records.of(name), { ...run, files: { ...run.files, origins } });
-    }
-    void this.#options.extras.save();
   }
 
   /** The set of the deployment with this revision, if this host knows it. */
   #setAt(name: string, revision: Revision | undefined): SentSet | undefined {
     const run = this.#options.records.of(name).runs.findLast((run) =>
-      run.files && isSameRevision(run.revision, revision)
+      setOf(run) && isSameRevision(run.revision, revision)
     );
-    return this.#valueSets.at(name, revision) ?? run?.files;
+    return this.#valueSets.at(name, revision) ?? (run && setOf(run));
   }
 
   /** Answers {@linkcode FIND} with the file sets that this member knows. */
   #find({ name, version, id, revision }: FindRequest): FindReply {
-    const { records, serf } = this.#options;
-    const all = usesOf(records.markedRuns(name));
-    const uses = all.filter((use) => use.version === version);
-    const takers = records.releases.of(name).releases.flatMap(({ files, targets = [] }) =>
-      files ? targets : []
-    );
-    if (all.length > 0) takers.unshift(serf.localMember().name);
+    const runs = this.#options.records.markedRuns(name);
+    const uses = usesOf(runs).filter((use) => use.version === version);
     const match = id === undefined
       ? this.#setAt(name, revision)
       : uses.findLast(({ set }) => set.id === id)?.set ?? this.#claims.claimed(id);
-    const sets = firstOfEachSet(uses.reverse()).filter(({ set }, index) =>
+    const running = runningWith(runs, version)?.recorded;
+    const sets = firstOfEachSet(uses.toReversed()).filter(({ set }, index) =>
       index < KNOWN_MAX || this.#hasWhole(set)
     )
-      .map(({ set, stamp, isTakenBack }) => ({ set, stamp, isTakenBack, isWhole: this.#hasWhole(set) }));
-    return {
-      ...match && { match },
-      sets: fitting(sets, KNOWN_BYTES_MAX),
-      ...revision &&
-        { takers: fitting([...new Set(takers)].filter((each) => serf.member(each)), TAKERS_BYTES_MAX) },
-    };
+      .map(({ set, stamp, isTakenBack }) => ({
+        set,
+        stamp,
+        isTakenBack,
+        isWhole: isEmptySet(set) || this.#hasWhole(set),
+        isRunning: running !== undefined && setOf(running)?.digest === set.digest,
+        hasWorked: uses.some((use) => use.isOk && use.set.digest === set.digest),
+        ...this.buildOf(name, set),
+      }));
+    return { ...match && { match }, sets: fitting(sets, KNOWN_BYTES_MAX) };
   }
 
   /** Answers {@linkcode CHANGES}. @returns an empty list if this host does not have both sets. */
@@ -375,7 +400,16 @@ export class LocalSetManager {
     if (present === undefined) return [];
     if (id === "") return present.files.map((file) => file.name);
     const wanted = uses.find(({ set }) => set.id === id)?.set;
-    return wanted === undefined ? [] : this.sets?.changedNames(present, wanted) ?? [];
+    const [before, after] = [present, wanted].map((set) => set && this.sets?.listOf(set));
+    return before && after ? changedNames(before, after) : [];
+  }
+
+  /** Origins still tell the content of a set that has been deleted. */
+  #keyOf(set: SentSet, file: string): string | undefined {
+    const list = this.sets?.listOf(set);
+    return list
+      ? contentKey(contentOf(list, file)!)
+      : set.origins?.files.find(({ name }) => name === file)?.key;
   }
 
   #retainedSet(name: string): FileSet | undefined {
@@ -389,12 +423,17 @@ export class LocalSetManager {
   }
 
   /** Opens the store if it may have something to keep or to delete. */
-  #start(): void {
-    const { platform: { files }, directory } = this.#options.support;
+  async #start(): Promise<void> {
+    const { support: { platform: { files }, directory }, records } = this.#options;
     void this.#removeAbandonedFiles();
     const hasDirectory = directory !== undefined && attempt(() => files.stat(directory)) !== undefined;
-    if (!hasDirectory && !this.#keepsSets()) return;
-    this.#claims.open().catch((error) => this.#warn(`Cannot read the stored files: ${errorText(error)}`));
+    if (hasDirectory || this.#keepsSets()) {
+      await this.#claims.open().catch((error) =>
+        this.#warn(`Cannot read the stored files: ${errorText(error)}`)
+      );
+    }
+    this.#isReady = true;
+    for (const { name } of [...records.all]) this.secrets.migrate(name);
   }
 
   async #removeAbandonedFiles(): Promise<void> {

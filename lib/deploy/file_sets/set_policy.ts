@@ -1,7 +1,8 @@
 /** Decides which deployment files a host keeps, and which files to use when a deployment does not specify any. */
 import type { FileSet } from "../../transfer/file_set.ts";
-import { inheritedOrigins } from "../model/inherited_origins.ts";
 import type { SentSet } from "../model/origins.ts";
+import type { RecordedRun } from "../records/record.ts";
+import { EMPTY_SET } from "./empty_set.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
 import type { KnownSet } from "./calls.ts";
 
@@ -15,6 +16,11 @@ export interface SetUse {
   readonly isTakenBack: boolean;
 }
 
+/** A run that got only secrets has the empty set. */
+export function setOf({ files, secrets }: Pick<RecordedRun, "files" | "secrets">): SentSet | undefined {
+  return files ?? (secrets && EMPTY_SET);
+}
+
 /** Selects an event's runs that had files. Both the input and the result are ordered oldest first. */
 export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
   // A run without a revision inherits the highest stamp of the runs before it.
@@ -23,7 +29,8 @@ export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
     highest = Math.max(highest, revision?.stamp ?? 0);
     return revision?.stamp ?? highest;
   });
-  return runs.flatMap(({ recorded: { files: set }, version, state, isTakenBack }, index) => {
+  return runs.flatMap(({ recorded, version, state, isTakenBack }, index) => {
+    const set = setOf(recorded);
     if (set === undefined || version === undefined) return [];
     const stamp = isTakenBack && stamps[index + 1] || stamps[index]!;
     return { set, version, isOk: state === "ok", stamp, isTakenBack };
@@ -53,22 +60,48 @@ export function requiredSets(uses: readonly SetUse[]): FileSet[] {
   return [uses.at(-1), lastGood, successes.at(-1)].flatMap((use) => use?.set ?? []);
 }
 
+/** The sets of a payload that have the same files, apart from any secrets. */
+export interface Build {
+  /** The set to deploy. */
+  readonly set: SentSet;
+  readonly ids: readonly string[];
+}
+
 /**
- * Returns the sets that some member has in full and that were not rolled back, newest first. If members disagree about a
- * rollback, the report with the highest stamp wins.
- * @param spared the IDs of sets that count even if they were rolled back on some hosts.
+ * Finds the builds that a payload stands for: those that the targets run, or else those that other hosts run, or else
+ * the newest. A set that was rolled back counts only while it is running or retained.
+ * @param own the IDs of the targets' sets of this payload.
  */
-export function reusableSets(
-  known: readonly KnownSet[],
-  spared: readonly (string | undefined)[] = [],
-): SentSet[] {
+export function buildsOf(known: readonly KnownSet[], own: readonly string[], retained?: string): Build[] {
+  // If members disagree about a rollback, the report with the highest stamp wins.
   const latest = known.toSorted((a, b) => b.stamp - a.stamp || Number(b.isTakenBack) - Number(a.isTakenBack));
-  return [...Map.groupBy(latest, ({ set }) => set.digest).values()].flatMap((same) => {
-    const { set, isTakenBack } = same[0]!;
-    if (isTakenBack && !spared.includes(set.id) || !same.some(({ isWhole }) => isWhole)) return [];
-    const sources = same.flatMap((each) => each.set.origins ?? []);
-    return sources.length === 0 ? set : { ...set, origins: inheritedOrigins(sources[0]!, sources) };
-  });
+  const sets = Array.from(Map.groupBy(latest, ({ set }) => set.id).values(), (same) => ({
+    ...same[0]!,
+    isWhole: same.some(({ isWhole }) => isWhole),
+    isRunning: same.some(({ isRunning, isTakenBack }) => isRunning && !isTakenBack),
+    hasWorked: same.some(({ hasWorked = true }) => hasWorked),
+    build: same.find(({ build }) => build)?.build ?? same[0]!.set.digest,
+  }));
+  const usable = sets.filter(({ set, isWhole, isRunning, isTakenBack }) =>
+    isWhole && (!isTakenBack || isRunning || set.id === retained)
+  );
+  const meant = [
+    sets.filter(({ set }) => own.includes(set.id)),
+    usable.filter(({ isRunning }) => isRunning),
+    usable.filter(({ hasWorked }) => hasWorked).slice(0, 1),
+  ].find(({ length }) => length > 0) ?? usable.slice(0, 1);
+  return Array.from(Map.groupBy(meant, ({ build }) => build).values(), (same) => ({
+    set: (same.find(({ set }) => set.id === retained) ?? same[0]!).set,
+    ids: same.map(({ set }) => set.id),
+  }));
+}
+
+/** The run that tells which build of a payload a host is running, if it is running that payload. */
+export function runningWith<Run extends Pick<MarkedRun, "version" | "state">>(
+  runs: readonly Run[],
+  payload: string,
+): Run | undefined {
+  return [runs.findLast(({ state }) => state === "ok"), runs.at(-1)].find((run) => run?.version === payload);
 }
 
 export function firstOfEachSet<T extends { readonly set: FileSet }>(items: readonly T[]): T[] {

@@ -10,6 +10,7 @@ import type { KeptSets } from "../../transfer/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../../retained/retained_values.ts";
+import { isEmptySet } from "./empty_set.ts";
 import { keptSets, requiredSets, type SetUse, usesOf } from "./set_policy.ts";
 
 /** For each event name, this key stores when the host noticed that no handler uses its files. */
@@ -29,6 +30,8 @@ export interface RetentionHost {
   readonly versionsKept: number;
   /** The file set of an event's retained value, if this host knows it. */
   retainedSet(name: string): FileSet | undefined;
+  /** See `LocalSecrets.keptSets`. */
+  secretSets(name: string, versions: readonly FileSet[]): KeptSets;
   takesFiles(name: string): boolean;
   /** Called periodically while any set is in its grace period. */
   review(): void;
@@ -50,21 +53,27 @@ export class SetRetention {
     const names = new Set([...retained.table.values, ...records.all].map(({ name }) => name));
     const required: FileSet[] = [];
     const spare: SetUse[] = [];
+    const spareSecrets: FileSet[] = [];
     for (const name of names) {
       const uses = usesOf(records.markedRuns(name));
       const retainedSet = this.#host.retainedSet(name);
       if (uses.length === 0 && retainedSet === undefined || this.#hasExpired(name, uses)) continue;
-      required.push(...requiredSets(uses), ...retainedSet === undefined ? [] : [retainedSet]);
-      spare.push(
-        ...keptSets(uses, versionsKept).map(({ digest }) =>
-          uses.findLast(({ set }) => set.digest === digest)!
-        ),
+      const versions = keptSets(uses, versionsKept);
+      const secrets = this.#host.secretSets(name, versions);
+      required.push(
+        ...requiredSets(uses),
+        ...retainedSet === undefined ? [] : [retainedSet],
+        ...secrets.required,
       );
+      spare.push(...versions.map(({ digest }) => uses.findLast(({ set }) => set.digest === digest)!));
+      spareSecrets.push(...secrets.spare);
     }
     for (const key of extras.keys(PREFIX)) {
       if (!names.has(key.slice(PREFIX.length))) extras.set(key, undefined);
     }
-    return { required, spare: spare.sort((a, b) => a.stamp - b.stamp).map(({ set }) => set) };
+    const stored = (sets: readonly FileSet[]) => sets.filter((set) => !isEmptySet(set));
+    const oldest = spare.sort((a, b) => a.stamp - b.stamp).map(({ set }) => set);
+    return { required: stored(required), spare: stored([...oldest, ...spareSecrets]) };
   }
 
   close(): void {

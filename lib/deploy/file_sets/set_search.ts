@@ -4,22 +4,27 @@
  */
 import { shuffle } from "../../base/sampling.ts";
 import { peersOf } from "../../peers/roster.ts";
-import type { FileSet } from "../../transfer/file_set.ts";
-import { isValidSentSet, type SentSet } from "../model/origins.ts";
+import { type FileSet, isValidSet } from "../../transfer/file_set.ts";
+import type { SentSet } from "../model/origins.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { PeerCall } from "../../peers/peer_calls.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./calls.ts";
 import { isEmptySet } from "./empty_set.ts";
-import { type Candidate, ungrantedFiles } from "./file_rule.ts";
-import { reusableSets } from "./set_policy.ts";
+import { buildsOf } from "./set_policy.ts";
 
 /** How many members to ask in the first wave. Each later wave is twice as large. */
 const FIRST_WAVE = 8;
 /** Maximum number of random members to ask in a search that the caller will retry. */
-const REPEATED_MAX = 120;
+export const REPEATED_MAX = 120;
 /** The search for a plain event's set stops once this many members have replied with a set. */
 const REPLIES_ENOUGH = 32;
 const HOLDERS_MAX = 8;
+
+/** A set, and the members that have told of it. */
+export interface FoundSet {
+  readonly set: SentSet;
+  readonly witnesses: readonly string[];
+}
 
 export class SetSearch {
   readonly #cluster: Cluster;
@@ -32,17 +37,12 @@ export class SetSearch {
    * Asks a random sample of members for the set deployed at the requested revision. Returns the empty set only if none
    * of them knows another, because some hosts may roll back to a payload with files and others without.
    */
-  async byRevision(request: FindRequest): Promise<SentSet | undefined> {
-    // A member that missed the end of the rollout, or runs the previous release, lacks the newest origins.
-    const isConfirmed = ({ origins }: SentSet) =>
-      origins?.grants.some(({ stamp }) => stamp >= request.revision!.stamp);
+  async byRevision(request: FindRequest): Promise<FoundSet | undefined> {
     const members = this.#members().slice(0, REPEATED_MAX);
-    const replies = [
-      ...(await this.#ask(FIND, request, members, (all) => matchesIn(all).some(isConfirmed))).values(),
-    ];
-    const matches = matchesIn(replies);
-    return matches.find(isConfirmed) ?? matches.find(({ origins }) => origins) ?? matches[0] ??
-      replies.flatMap(({ match }) => match ?? []).find(isEmptySet);
+    const replies = await this.#ask(FIND, request, members, (all) => matchesIn(all).length > 0);
+    const all = [...replies.values()];
+    const set = matchesIn(all)[0] ?? all.flatMap(({ match }) => match ?? []).find(isEmptySet);
+    return set && { set, witnesses: witnessesOf(replies, set) };
   }
 
   /**
@@ -52,7 +52,7 @@ export class SetSearch {
   async byId(request: FindRequest, likely: string): Promise<SentSet | undefined> {
     const { roster, calls } = this.#cluster;
     const isNamed = ({ match }: FindReply) =>
-      match !== undefined && match.id === request.id && isValidSentSet(match);
+      match !== undefined && match.id === request.id && isValidSet(match);
     for (const member of [roster.localMember().name, likely]) {
       const reply = await calls.ask(member, FIND, request);
       if (reply !== undefined && isNamed(reply)) return reply.match;
@@ -61,25 +61,16 @@ export class SetSearch {
     return [...replies.values()].find(isNamed)?.match;
   }
 
-  /**
-   * Finds the version's sets, and the one that another host has used for this deployment, if any. A set is _common_ if
-   * every known host that was ever sent files uses it for this version, or else was sent its files.
-   */
+  /** Finds the version's sets, and the one that another host has used for this deployment, if any. */
   async forEvent(
     request: FindRequest,
-  ): Promise<{ match: SentSet | undefined; known: KnownSet[]; isCommon(set: Candidate): boolean }> {
+  ): Promise<{ match: SentSet | undefined; known: KnownSet[]; witnessesOf(set: SentSet): string[] }> {
     const isEnough = (replies: readonly FindReply[]) =>
       replies.filter(({ sets }) => sets.length > 0).length >= REPLIES_ENOUGH &&
-      reusableSets(knownIn(replies)).length > 0;
+      buildsOf(knownIn(replies), []).length > 0;
     const replies = await this.#ask(FIND, request, this.#members(), isEnough);
     const all = [...replies.values()];
-    const takers = [...new Set(all.flatMap(({ takers = [] }) => takers))];
-    const isCommon = ({ files, origins }: Candidate) =>
-      takers.every((member) => {
-        const last = replies.get(member)?.sets[0];
-        return last ? last.set.id === files : ungrantedFiles(member, origins).length === 0;
-      });
-    return { match: matchesIn(all)[0], known: knownIn(all), isCommon };
+    return { match: matchesIn(all)[0], known: knownIn(all), witnessesOf: (set) => witnessesOf(replies, set) };
   }
 
   /** Asks every member which sets it knows for a version. */
@@ -139,10 +130,17 @@ export class SetSearch {
   }
 }
 
+function witnessesOf(replies: ReadonlyMap<string, FindReply>, { id }: SentSet): string[] {
+  return [...replies].filter(([, { match, sets }]) =>
+    match?.id === id || sets.some(({ set }) => set.id === id)
+  )
+    .map(([member]) => member);
+}
+
 function matchesIn(replies: readonly FindReply[]): SentSet[] {
-  return replies.flatMap(({ match }) => match ?? []).filter(isValidSentSet);
+  return replies.flatMap(({ match }) => match ?? []).filter(isValidSet);
 }
 
 function knownIn(replies: readonly FindReply[]): KnownSet[] {
-  return replies.flatMap(({ sets }) => sets).filter(({ set }) => isValidSentSet(set));
+  return replies.flatMap(({ sets }) => sets).filter(({ set }) => isValidSet(set) || isEmptySet(set));
 }

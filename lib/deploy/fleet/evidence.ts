@@ -32,8 +32,8 @@ export interface HostEvidence {
   readonly endsLeader: boolean;
   /** The version of the host's last run, if that run succeeded. */
   readonly current: string | undefined;
-  /** True if one of the host's handlers has not run the `current` version. */
-  readonly hasHandlerBehind?: boolean;
+  /** True if it has the `current` version, but with other secrets, or with a handler that has not run it. */
+  readonly isBehind?: boolean;
   /** The stamp of the newest deployment of this event that the host knows about. */
   readonly lastStamp: number;
 }

@@ -13,6 +13,8 @@ import { isAtWork } from "../model/phases.ts";
 import { absentHosts } from "../peers/absent_hosts.ts";
 import { type HostFacts, NO_STAMP, PLAN } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
+import type { Inquiry } from "../secrets/inquiry.ts";
+import type { LocalSecrets } from "../secrets/local_secrets.ts";
 import type { HostEvidence, ServiceEvidence, Target } from "./evidence.ts";
 
 /**
@@ -49,6 +51,10 @@ export class Fleet implements LeaseChannel {
   readonly facts = new Map<string, HostFacts>();
   /** The result of the last {@linkcode findMembers}. */
   members: SelectedMembers = { all: [], selected: [], targets: [], outside: [], warnings: [] };
+  /** The result of the last {@linkcode askSecrets}. Undefined if no target takes files. */
+  inquiry: Inquiry | undefined = undefined;
+  /** The targets whose last run had other secrets than the rollout gives them. */
+  withOldSecrets: ReadonlySet<string> = new Set();
   readonly #cluster: Cluster;
   #request: RolloutSubject;
   /**
@@ -100,6 +106,12 @@ export class Fleet implements LeaseChannel {
     const known = facts.isLeaving ? this.facts.get(member) : undefined;
     if (known !== undefined) return void this.facts.set(member, { ...known, isLeaving: true });
     this.facts.set(member, facts);
+  }
+
+  /** Asks all members about the event's secrets. Call this after {@linkcode findMembers}. */
+  async askSecrets(secrets: LocalSecrets): Promise<void> {
+    const takesFiles = this.members.targets.some((member) => this.facts.get(member)!.takesFiles);
+    this.inquiry = takesFiles ? await secrets.inquiry(this.#request.name).askAll() : undefined;
   }
 
   /** Refetches the facts of members that did not answer, or whose latest reply conflicts with gossip. */
@@ -162,7 +174,7 @@ export class Fleet implements LeaseChannel {
       reboots: facts?.reboots ?? false,
       endsLeader: name === roster.localMember().name && facts?.restarts === true,
       current: facts?.current,
-      ...facts?.hasHandlerBehind && { hasHandlerBehind: true },
+      ...(facts?.hasHandlerBehind || this.withOldSecrets.has(name)) && { isBehind: true },
       lastStamp: facts?.lastStamp ?? NO_STAMP,
     };
   }

@@ -164,6 +164,23 @@ export function behindOutside(
   return [...outside.filter((name) => fleet.facts.get(name)!.current !== version), ...silent];
 }
 
+/** True if no member outside the selection may be a target, unless it is up and has this version. */
+export function coversAll(fleet: Fleet, version?: string): boolean {
+  const inside = new Set(fleet.members.selected);
+  return fleet.members.all.every((member) =>
+    inside.has(member) || !mayBeTarget(fleet, member) ||
+    version !== undefined && fleet.facts.get(member.name)?.current === version
+  );
+}
+
+/** True if a rollout must not leave a retained value behind that it has replaced on the hosts. */
+export function replacesValue(
+  fleet: Fleet,
+  { retain, retainsByDefault = false, version }: Settings,
+): boolean {
+  return retain || retainsByDefault && coversAll(fleet, version);
+}
+
 /**
  * True if this agent may be on the minority side of a network partition. Members outside the selection count only if
  * this agent is cut off from most of the cluster.

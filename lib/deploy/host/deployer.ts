@@ -28,6 +28,7 @@ import { Explanations } from "./explanations.ts";
 import { checkMsOf, deploys, drainedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import type { HostState } from "./host_state.ts";
+import { MissedSecrets } from "./missed_secrets.ts";
 import { PostRunMonitor } from "./post_run_monitor.ts";
 import { Run, type RunOwner } from "./run.ts";
 import { RunSteps } from "./run_steps.ts";
@@ -63,6 +64,7 @@ export class Deployer {
     installs: (handler, request) => this.#state.installs(handler, request),
     beforeHandlers: ({ name }) => this.monitor.stopWaiting(name),
   };
+  readonly #missedSecrets: MissedSecrets;
   readonly #timer = new Timer(() => this.review());
   /** The earliest time at which the catch-up to each value may start. */
   readonly #notBeforeMs = new WeakMap<RetainedEntry, number>();
@@ -81,6 +83,11 @@ export class Deployer {
     this.#state = state;
     this.explanations = new Explanations(clock, services);
     this.monitor = new PostRunMonitor(host, state, this.explanations);
+    this.#missedSecrets = new MissedSecrets(cluster, host, state, {
+      isBusy: (name) => this.#isBusy(name),
+      rerun: (request) => this.#runCatchUp(request, drainedBy(state.retainedHandlersOf(request.name))),
+      onChecked: () => this.review(),
+    });
     const drained = services.namesOf(drainedBy(this.#catchingUp));
     this.#isStarting = drained.length > 0 && !drained.some((service) => services.serving.includes(service));
     for (const record of records.all) {
@@ -98,6 +105,9 @@ export class Deployer {
     const { roster } = this.#cluster;
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
+    this.#missedSecrets.review(
+      retained.isKnown && records.isSaved ? retained.table.values.map(({ name }) => name) : [],
+    );
     this.#host.files.review((value) => this.#needsFiles(value));
     const unproven = records.all.filter((record) => this.monitor.noteLateStart(record));
     const watchMs = Math.min(
@@ -197,6 +207,7 @@ export class Deployer {
   close(): void {
     this.#isClosed = true;
     this.monitor.stopWaiting();
+    this.#missedSecrets.review([]);
     this.#host.clock.disarm(this.#timer);
     for (const run of this.#state.runs.all) run.close();
   }
@@ -280,6 +291,8 @@ export class Deployer {
       const targets = drainedBy(handlers);
       const hold = targets.length === 0
         ? "none"
+        : this.#isStarting && this.#missedSecrets.isUnchecked(name) && !this.#isBusy(name)
+        ? "held"
         : holdOf(handlers, this.#state.deploymentStateOf(name), this.#isStarting && !files.isOverdue(value));
       return hold === "none"
         ? []
@@ -310,8 +323,15 @@ export class Deployer {
     this.#notBeforeMs.set(value, clock.nowMs() + RETRY_MS);
     // Hosts that are retrying a catch-up, or have waited a long time for the same files, are likely to start
     // simultaneously. Make them take turns.
-    void this.#runCatchUp(value, isRetry || awaited?.isOverdue ? drainedBy(handlers) : []);
+    void this.#runCatchUp(catchUpWith(value), isRetry || awaited?.isOverdue ? drainedBy(handlers) : []);
     return Infinity;
+  }
+
+  /** True while a rollout or a run of this event is under way, or a catch-up is due. */
+  #isBusy(name: string): boolean {
+    const { openRevisions, hasEvents, value } = this.#state.deploymentStateOf(name);
+    return this.#host.isRollingOut(name) || openRevisions.length > 0 || hasEvents ||
+      value !== undefined && this.#needsFiles(value);
   }
 
   /** True while a catch-up to this value is running, or is still due for a handler that sets `files`. */
@@ -325,14 +345,14 @@ export class Deployer {
   }
 
   /** @param guarded the services that must be able to spare this host before it drains. If empty, there is no wait. */
-  async #runCatchUp(value: RetainedEntry, guarded: readonly string[]): Promise<void> {
+  async #runCatchUp(request: RunRequest, guarded: readonly string[]): Promise<void> {
     const { services } = this.#host;
-    const run = this.#open(catchUpWith(value));
+    const run = this.#open(request);
     const find = (tags: Tags) =>
-      this.#state.retainedHandlersOf(value.name, tags)
+      this.#state.retainedHandlersOf(request.name, tags)
         .filter((handler) => runVerdict(run.request, handler, this.#deploymentStateOf(run)).action === "run");
     const serving = services.namesOf(guarded).filter((service) => services.serving.includes(service));
-    const checkMs = checkMsOf(this.#state.retainedHandlersOf(value.name)) || DEFAULT_LIMITS.checkMs;
+    const checkMs = checkMsOf(this.#state.retainedHandlersOf(request.name)) || DEFAULT_LIMITS.checkMs;
     await whenSpare(
       this.#cluster,
       run.request,
@@ -392,7 +412,7 @@ export class Deployer {
   async #end(run: Run, failure: Failure | undefined, limits: RunLimits): Promise<void> {
     const { records } = this.#host;
     if (this.#isClosed) return;
-    if (failure === undefined && run.files.set === undefined) {
+    if (failure === undefined && run.files.recorded.files === undefined) {
       this.#host.files.keepSetOfSkippedRun(run.request);
     }
     const settle = () => {

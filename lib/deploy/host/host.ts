@@ -31,6 +31,8 @@ export interface Host {
   readonly clock: Clock;
   readonly platform: BootPlatform;
   readonly logger: Logger;
+  /** True while a rollout of this event has a lease on this member. */
+  isRollingOut(name: string): boolean;
   /** Returns the name of the member that sent the event, or "" if unknown. */
   senderOf(event: UserEvent): string;
   /** Returns the reason why the agent would fail to restart, or "" if it can restart. */

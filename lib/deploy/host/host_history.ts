@@ -4,7 +4,6 @@
  */
 import type { Clock } from "../../base/ports.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { limitedFiles } from "../file_sets/file_rule.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
 import { versionIn } from "../../retained/entry.ts";
 import {
@@ -24,7 +23,7 @@ import type { RunRequest } from "../model/run_request.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import type { ToldRelease, Turn } from "../peers/calls.ts";
 import { newestOf, newestRevision } from "../records/handler_cursors.ts";
-import { type MarkedRun, markRuns, withOrigins } from "../records/marked_runs.ts";
+import { type MarkedRun, markRuns } from "../records/marked_runs.ts";
 import { isSameVersion, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../../retained/retained_values.ts";
@@ -50,12 +49,9 @@ export class HostHistory {
    */
   runsOf(name: string, marked: readonly MarkedRun[] = this.#host.records.markedRuns(name)): PastRun[] {
     const { releases, marks } = this.#host.records.releases.of(name);
-    const described = [marked.at(-1), marked.findLast(({ state }) => state === "ok")];
-    const runs: PastRun[] = marked.map((run) => described.includes(run) ? withOrigins(run) : run).map((
-      { recorded, ...run },
-    ) => ({
+    const runs: PastRun[] = marked.map(({ recorded, ...run }) => ({
       ...run,
-      ...recorded.files?.origins && { limited: limitedFiles(recorded.files.origins) },
+      ...this.#host.files.buildOf(name, recorded.files),
       ageMs: this.#age(recorded),
       ...!recorded.intent && !recorded.files && { mayLackFiles: true },
     }));
@@ -194,6 +190,7 @@ export class HostHistory {
     files: string,
   ): { readonly intent?: Intent; readonly eventRevision?: Revision } {
     const { trigger, name, intent } = request;
+    if (request.isForSecrets) return { intent: "repair" };
     if (trigger !== "event") {
       return trigger === "catch-up" ? { intent: trigger } : { ...intent && { intent } };
     }

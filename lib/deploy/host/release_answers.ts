@@ -2,8 +2,7 @@
  * Handles requests that tell this member about a release or rollback, and records the information locally. The records
  * are used to plan later rollouts.
  */
-import { isTextWithin } from "../../base/byte_text.ts";
-import { NAME_BYTES_MAX, versionIn } from "../../retained/entry.ts";
+import { isValidName, versionIn } from "../../retained/entry.ts";
 import {
   isMarkedBy,
   isValidMark,
@@ -107,8 +106,4 @@ export class ReleaseAnswers {
     // The rollback may change which file sets are needed.
     this.#deployer.review();
   }
-}
-
-function isValidName(name: string): boolean {
-  return isTextWithin(name, NAME_BYTES_MAX);
 }

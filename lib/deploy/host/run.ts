@@ -256,7 +256,7 @@ export class Run {
   recordNotBegun(handlers: readonly EventHandler[]): void {
     this.hasKeptVersion = true;
     if (this.request.trigger === "rollout") {
-      return this.#record.addNotBegun(this.#owner.deploymentStateOf(this), this.files.set);
+      return this.#record.addNotBegun(this.#owner.deploymentStateOf(this), this.files.recorded);
     }
     this.#begin(handlers);
     this.#record.markNotBegun();
@@ -344,7 +344,7 @@ export class Run {
   /** Records the start of these handlers. */
   #begin(handlers: readonly EventHandler[]): void {
     this.#hasBegun = true;
-    this.#record.begin(handlers, this.#owner.deploymentStateOf(this), this.#restart, this.files.set);
+    this.#record.begin(handlers, this.#owner.deploymentStateOf(this), this.#restart, this.files.recorded);
   }
 
   /** Records how the handlers without `retained` have fared so far. One that has not finished may never do so. */

@@ -4,7 +4,7 @@ import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isOrdered } from "../../retained/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { withCursors } from "../records/handler_cursors.ts";
-import { type NameRecord, nextRun, type RecordedRun } from "../records/record.ts";
+import { type NameRecord, nextRun, type RecordedFiles, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import { deploys } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
@@ -69,14 +69,15 @@ export class RunRecord {
     handlers: readonly EventHandler[],
     deployment: DeploymentState,
     restart: RecordedRun["restart"],
-    files: RecordedRun["files"],
+    files: RecordedFiles,
   ): void {
     if (handlers.some((handler) => this.#installs(handler, this.#request))) {
       this.#moveAfterOlderRuns(deployment);
-      const run = this.#run ?? { ...this.#newRun(deployment, files?.id ?? ""), ...restart && { restart } };
+      const run = this.#run ??
+        { ...this.#newRun(deployment, files.files?.id ?? ""), ...restart && { restart } };
       this.#run = { ...run, hasRetained: run.hasRetained || handlers.some(({ retained }) => retained) };
     }
-    if (this.#run !== undefined && files !== undefined) this.#run = { ...this.#run, files };
+    if (this.#run !== undefined) this.#run = { ...this.#run, ...files };
     this.#advanceCursors(handlers, deployment);
   }
 
@@ -84,13 +85,13 @@ export class RunRecord {
    * Records a rollout that failed before its handlers started, without advancing any cursor. Replaces the last entry if
    * it is the same kind of failure, so that failed builds do not push the installed version out of the record.
    */
-  addNotBegun(deployment: DeploymentState, files: RecordedRun["files"]): void {
+  addNotBegun(deployment: DeploymentState, files: RecordedFiles): void {
     const last = deployment.record.runs.at(-1);
     const isRepeated = last?.hasNotBegun === true && last.way === "rollout";
     this.#run = {
-      ...this.#newRun(deployment, files?.id ?? ""),
+      ...this.#newRun(deployment, files.files?.id ?? ""),
       ...isRepeated && { id: last.id },
-      ...files && { files },
+      ...files,
       hasNotBegun: true,
     };
     this.#records.put(deployment.record, this.#run);
@@ -108,9 +109,9 @@ export class RunRecord {
     const { id, retries, atMs } = this.#run;
     const stored = record.runs.find((run) => run.id === id);
     if (stored !== undefined && stored.retries !== retries) return;
-    // The set may have new origins, or run_sets_backup.ts may have restored it after a restart.
-    const files = stored?.atMs === atMs ? stored.files : undefined;
-    this.#run = change({ ...this.#run, ...files && { files } });
+    // After a restart, run_sets_backup.ts may have restored the set, and the secrets may have been migrated.
+    const { files, secrets } = stored?.atMs === atMs ? stored : {};
+    this.#run = change({ ...this.#run, ...files && { files }, ...secrets && { secrets } });
     this.#records.put(record, this.#run);
   }
 
@@ -137,7 +138,9 @@ export class RunRecord {
     const { record, value, wallMs } = deployment;
     const { trigger, payload, by, from } = this.#request;
     const revision = this.#request.revision ?? (isCopyOf(this.#request, value) ? value!.revision : undefined);
-    const failed = trigger === "catch-up" ? failedAttempt(deployment) : undefined;
+    const failed = trigger === "catch-up" && !this.#request.isForSecrets
+      ? failedAttempt(deployment)
+      : undefined;
     this.#hasBegunBefore = failed !== undefined && !failed.hasNotBegun;
     const hasOther = deployment.configured.some((handler) =>
       !handler.retained && deploys(handler, record.name)

@@ -9,7 +9,13 @@ import type { RetainedEntry } from "../../retained/entry.ts";
 import { isOrdered, isSameRevision, type Revision } from "../../retained/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import { newestRevision, type Position, positionOf } from "../records/handler_cursors.ts";
-import { failedRetainedRun, isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
+import {
+  begunRuns,
+  failedRetainedRun,
+  isOver,
+  type NameRecord,
+  type RecordedRun,
+} from "../records/record.ts";
 
 /** Bounds of the exponential backoff for retrying a failed catch-up. */
 const RETRY_MS_MIN = 1_000;
@@ -60,6 +66,10 @@ export function runVerdict(
       : byOrder(request, newestRevision(record));
   }
   if (trigger === "event" && revision !== undefined && !isOrdered(revision)) return RUN;
+  if (request.isForSecrets) {
+    const isLast = isSameRevision(begunRuns(record).at(-1)?.revision, revision);
+    return isLast && openRevisions.length === 0 ? RUN : NEEDLESS;
+  }
   if (handler.retained && !knowsValues) return WAIT;
   const position = positionOf(record, handler, configured);
   if (trigger === "catch-up") return forCatchUp(request, position, deployment);
@@ -161,10 +171,11 @@ export function isCopyOf({ lTime, payload }: RunRequest, value: RetainedEntry | 
  * position, so that a catch-up does not revert the host to that value.
  */
 export function cursorFor(
-  { revision, lTime }: RunRequest,
+  { revision, lTime, isForSecrets }: RunRequest,
   handler: EventHandler,
   { value }: DeploymentState,
 ): Position | undefined {
+  if (isForSecrets) return undefined;
   if (revision === undefined) return handler.retained ? value : undefined;
   return isOrdered(revision) ? { revision, lTime } : undefined;
 }

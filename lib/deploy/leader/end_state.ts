@@ -6,10 +6,10 @@ import { versionIn } from "../../retained/entry.ts";
 import { Fleet } from "../fleet/fleet.ts";
 import { askHistory } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { findMembers, mayBeTarget } from "../fleet/member_selection.ts";
+import { coversAll, findMembers, replacesValue } from "../fleet/member_selection.ts";
 import { rolloutCommand } from "../model/advised_command.ts";
 import { isGoodRun, type PastRun } from "../model/release.ts";
-import { isRollback, replacesValue, type Settings } from "../model/request.ts";
+import { isRollback, type Settings } from "../model/request.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, lastRunOf, type MemberHistory } from "../rollback/history.ts";
 import { hasVersion } from "../rollback/routes.ts";
@@ -27,7 +27,8 @@ interface Ending {
 export async function findValueFault(leader: LeaderContext, ending: Ending): Promise<string | undefined> {
   const { settings, fleet, isRetained, obstacle } = ending;
   const { name } = settings;
-  if (isRollback(settings) ? mayLeaveOutHosts(fleet) : !replacesValue(settings)) return undefined;
+  if (settings.undoesRotation) return undefined;
+  if (isRollback(settings) ? !coversAll(fleet) : !replacesValue(fleet, settings)) return undefined;
   if (leader.retained.table.valueOf(name) === undefined) return undefined;
   const history = isRetained ? undefined : await askAll(leader, settings);
   const entry = leader.retained.table.valueOf(name);
@@ -58,12 +59,6 @@ export async function findValueFault(leader: LeaderContext, ending: Ending): Pro
     return undefined;
   }
   return `No member knows the files of the retained version ${label}, so new hosts cannot install it. To fix that, ${remedy}`;
-}
-
-/** True if a member outside the selection is a target, or cannot say whether it is one. */
-function mayLeaveOutHosts(fleet: Fleet): boolean {
-  const inside = new Set(fleet.members.selected);
-  return fleet.members.all.some((member) => !inside.has(member) && mayBeTarget(fleet, member));
 }
 
 /** Ignores the filters, because a handler may have changed the tags that selected its host. */

@@ -99,11 +99,10 @@ export class Leader {
   /** See {@linkcode Rollout.planRollback}. */
   async planRollback(
     request: RollbackRequest,
-    upload: CommandUpload | undefined,
     stop: StopOthers,
   ): Promise<Rollout> {
     this.#checkRoom();
-    return await (await load()).Rollout.planRollback(this.#context, this.#listener, request, upload, stop);
+    return await (await load()).Rollout.planRollback(this.#context, this.#listener, request, stop);
   }
 
   find(id: number): Rollout | undefined {

@@ -135,7 +135,7 @@ export function skipOf(target: Target, settings: FleetEvidence["settings"]): Ski
   if (phase !== "pending") return undefined;
   if (presence === "left") return { member, reason: "left" };
   if (isUnaffected) return { member, reason: "unaffected" };
-  const isCurrent = settings.skipCurrent && current === settings.version && !target.hasHandlerBehind &&
+  const isCurrent = settings.skipCurrent && current === settings.version && !target.isBehind &&
     failure === "";
   return isCurrent ? { member, reason: "current" } : undefined;
 }

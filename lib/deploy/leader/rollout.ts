@@ -75,7 +75,7 @@ export class Rollout {
 
   /**
    * Queries the members and plans a rollout, without starting it.
-   * @param upload the files that the client supplied, possibly none. Used only with `-keep-files`.
+   * @param upload the files that the client supplied, possibly none.
    * @throws {Error} for an invalid request.
    */
   static async plan(
@@ -85,18 +85,18 @@ export class Rollout {
     upload?: CommandUpload,
   ): Promise<Rollout> {
     const { dryRun = false } = request;
-    const requested = settingsOf(request);
-    const choice = new FileChoice(leader, requested, upload, request.keepFrom);
+    const choice = new FileChoice(leader, settingsOf(request), upload, request.keepFrom);
+    const requested = await choice.select();
     const fleet = new Fleet(leader.cluster, requested);
     await findTargets(leader, fleet, requested);
     checkRecipients(fleet, requested);
-    const settings = await choice.atStart(fleet, requested, dryRun);
+    const settings = await choice.atStart(fleet, dryRun);
     // The file set is part of the version, so it affects which hosts are current.
     fleet.setFiles(settings.files);
     if (settings.files !== requested.files) await findTargets(leader, fleet, settings);
     const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
     if (dryRun) checkFilesExist(settings, plan, fleet.facts);
-    const checked = checkFiles(settings, plan, fleet.facts);
+    const checked = checkFiles(settings, plan, fleet);
     const rollout = new Rollout(
       leader,
       listener,
@@ -121,13 +121,11 @@ export class Rollout {
     leader: LeaderContext,
     listener: RolloutListener,
     request: RollbackRequest,
-    upload: CommandUpload | undefined,
     stop: StopOthers,
   ): Promise<Rollout> {
     const rollback = await planRequestedRollback(
       leader,
       request,
-      upload,
       stop,
       (back) => Rollout.#planBack(leader, listener, back),
     );
@@ -400,7 +398,7 @@ export class Rollout {
     this.#files.end();
     this.#rollback = rollback;
     state.end = {
-      isRetained,
+      isRetained: isRetained || state.settings.isRetainedAlready === true,
       retainFault: this.#fault,
       skipped: state.skipped,
       ...hasChangedTags && { hasChangedTags },

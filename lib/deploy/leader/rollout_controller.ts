@@ -53,8 +53,6 @@ export class RolloutController {
   #firstTurn: Revision | undefined = undefined;
   /** The hosts that are down, and that the rollout is waiting for. */
   #awaited: readonly string[] = [];
-  /** The hosts that have returned, but that the plan still lists as down. */
-  #leftOut: ReadonlySet<string> = new Set();
   #isFailure = false;
   #retentionError: string | undefined = undefined;
 
@@ -204,6 +202,7 @@ export class RolloutController {
     lease.startRenewing(revision.stamp);
     this.deadline.reset();
     if (isRollback(state.settings)) await recorder.sendMarks(state.plan, this.#firstTurn);
+    else await recorder.recordSends(state.settings);
   }
 
   /** Acquires the lease, or waits for the rollout that holds it to end. Returns true if it had to wait. */
@@ -223,29 +222,11 @@ export class RolloutController {
   async #planAgain(): Promise<void> {
     const { state, fleet } = this.#context;
     await findTargets(this.#leader, fleet, state.settings);
-    await this.#leaveOutRefusers();
     const plan = await planRollout(this.#leader, fleet, state.settings, state.plan.id, this.#firstTurn);
-    state.applyPlan({
-      ...state.isUntouched || state.plan.isRepair ? plan : withIntentOf(state.plan, plan),
-      down: [...plan.down, ...this.#leftOut],
-    });
+    state.applyPlan(state.isUntouched || state.plan.isRepair ? plan : withIntentOf(state.plan, plan));
     if (state.plan.targets.length === 0) {
       throw new Error("No targets remain after the wait. Check 'serf members'");
     }
-  }
-
-  /**
-   * Once a host has started, it is too late to refuse the rollout. If the files are not meant for a host that has
-   * returned since, the host stays out, because its refusal would count as a failure of the version.
-   */
-  async #leaveOutRefusers(): Promise<void> {
-    const { state: { plan, settings, isUntouched }, fleet, files } = this.#context;
-    const away = new Set([...plan.down, ...plan.silent, ...plan.left]);
-    const { targets } = fleet.members;
-    const isDue = !isUntouched && targets.some((member) => away.has(member));
-    const refusers = isDue ? await files.choice?.refusers(fleet, settings) ?? [] : [];
-    this.#leftOut = new Set(refusers.filter((member) => away.has(member)));
-    fleet.members = { ...fleet.members, targets: targets.filter((member) => !this.#leftOut.has(member)) };
   }
 
   /** The main loop. Chooses and executes steps until the rollout is over. */
@@ -291,7 +272,7 @@ export class RolloutController {
       : [];
     const hasReturned = [...this.#awaited, ...away].some((member) =>
       this.#cluster.roster.member(member)?.status === MemberStatus.alive &&
-      !fleet.facts.get(member)?.isLeaving && !this.#leftOut.has(member)
+      !fleet.facts.get(member)?.isLeaving
     );
     if (hasReturned || step.action === "start") this.#awaited = [];
     else if (step.action === "wait") this.#awaited = step.shortage?.absent ?? [];
@@ -366,12 +347,9 @@ export class RolloutController {
     const { state, lease } = this.#context;
     this.#isFailure ||= isFailure && lease.lossReason === "";
     const needsLease = state.trackers.some((target) => target.needsLease);
-    // The next rollout must find the origins as soon as it has the lease.
-    if (
-      state.trackers.every(({ phase }) => phase === "ok" || phase === "skipped") &&
-      !isRollback(state.settings)
-    ) {
-      await this.#context.recorder.confirmOrigins(state.settings, state.plan, this.#event!.revision);
+    // The next rollout must know of the success as soon as it has the lease.
+    if (state.trackers.every(({ phase }) => phase === "ok" || phase === "skipped")) {
+      await this.#context.recorder.confirmSends(state.settings);
     }
     if (!isBusy || this.mustRollBack && !needsLease) return "over";
     if (!needsLease) await this.#returnLeases();
@@ -409,7 +387,7 @@ export class RolloutController {
       step = this.#decide();
     }
     if (step.action !== "retain") return;
-    await recorder.confirmOrigins(state.settings, state.plan, this.#event!.revision);
+    await recorder.confirmSends(state.settings);
     const obstacle = await prepareRetention(this.#cluster, state, this.#event!);
     if (obstacle !== undefined && !state.plan.retainsByDefault) {
       throw new Error(`The version was not retained, because ${obstacle}`);

@@ -21,11 +21,14 @@ export class RolloutSetSender {
   readonly #state: RolloutState;
   readonly #fleet: Fleet;
   #distribution: FileDistribution | undefined = undefined;
+  /** What the plan is based on. */
+  #chosen: string;
 
   constructor(leader: LeaderContext, state: RolloutState, fleet: Fleet) {
     this.#leader = leader;
     this.#state = state;
     this.#fleet = fleet;
+    this.#chosen = this.#summary();
   }
 
   get view(): TransferView | undefined {
@@ -46,16 +49,22 @@ export class RolloutSetSender {
     );
   }
 
-  /** See {@linkcode FileChoice.atTurn}. @returns true if the set has changed. */
+  /** See {@linkcode FileChoice.atTurn}. @returns true if the files have changed, or what is known about the secrets. */
   async chooseAgain(recorder: ReleaseRecorder): Promise<boolean> {
-    const { settings } = this.#state;
     if (this.choice === undefined) return false;
-    const turn = { requested: recorder.request!.revision, stamp: recorder.nextRevision().stamp };
-    this.#state.settings = await this.choice.atTurn(this.#fleet, settings, turn);
-    return this.#state.settings.files !== settings.files || this.#state.settings.someSet !== settings.someSet;
+    const before = this.#chosen;
+    const turn = () => ({ requested: recorder.request!.revision, stamp: recorder.nextRevision().stamp });
+    this.#state.settings = await this.choice.atTurn(this.#fleet, turn);
+    return (this.#chosen = this.#summary()) !== before;
   }
 
   end(): void {
     this.#distribution?.end();
+  }
+
+  #summary(): string {
+    const { name, files, someSet, retain, secrets } = this.#state.settings;
+    const sent = secrets?.sends.map(({ file, key, kind }) => [file, key, kind]);
+    return JSON.stringify([files, someSet, retain, sent, this.#leader.files.secrets.log.changesOf(name)]);
   }
 }

@@ -11,7 +11,7 @@ import type {
   RolloutView,
   SkippedHost,
 } from "../model/progress.ts";
-import type { Settings } from "../model/request.ts";
+import { isRotation, type Settings } from "../model/request.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { fitting } from "../../peers/peer_calls.ts";
 import type { FleetEvidence } from "../fleet/evidence.ts";
@@ -181,7 +181,7 @@ export class RolloutState {
     // A caller that is paging through the results gets `end` together with the last result.
     const isWhole = known === undefined || shown.length === results.length;
     const label = wayBack?.to.version ?? this.#plan.label ?? version;
-    const isFirst = previous === undefined && wayBack === undefined;
+    const isFirst = previous === undefined && wayBack === undefined && !isRotation(this.settings);
     return {
       id,
       name,
@@ -203,7 +203,7 @@ export class RolloutState {
             exitCode,
             ...last.some((result) => result.isSignatureRejected) && { isSignatureRejected: true },
             ...isFirst && { isFirst },
-            ...this.#plan.isRepair && { isRepair: true },
+            ...this.#plan.isRepair && !this.#plan.secrets && { isRepair: true },
           },
         },
     };

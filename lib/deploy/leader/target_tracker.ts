@@ -14,6 +14,7 @@ import { type HostFacts, OBSERVE, START, type StartIntent } from "../peers/calls
 import type { Cluster } from "../peers/cluster.ts";
 import type { Target, TargetProgress } from "../fleet/evidence.ts";
 import type { Fleet } from "../fleet/fleet.ts";
+import { hashesIn, isByName, shortHash } from "../model/sends.ts";
 import { HostCalls } from "./host_calls.ts";
 import { healthOf, HIDDEN_MS_MIN, isReplaced, observationResult } from "./next_step.ts";
 import { Observer } from "./observer.ts";
@@ -226,8 +227,14 @@ export class TargetTracker {
       ...intent(),
       payload: settings.payload,
       ...settings.files && { files: settings.files },
-      ...settings.origins && !this.#role.destination && { origins: settings.origins },
-      ...settings.meant && { meant: settings.meant },
+      ...settings.hasNoFiles && { hasNoFiles: true },
+      secrets: {
+        sends:
+          settings.secrets?.sends.filter(({ to }) =>
+            !isByName(to) || hashesIn(to).includes(shortHash(this.member))
+          ) ?? [],
+        uploaded: settings.secrets?.uploaded ?? [],
+      },
       process,
       by,
       from: roster.localMember().name,

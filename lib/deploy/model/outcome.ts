@@ -65,9 +65,11 @@ export function outcomeOf(
 }
 
 /** 1 if a rollback leaves the bad version retained, 2 if selected members cannot take part, and otherwise 0. */
-export function planExitCode({ down, silent, older, forgotten = [], wayBack }: RolloutPlan): number {
+export function planExitCode(
+  { down, silent, older, forgotten = [], withoutSecret = [], wayBack }: RolloutPlan,
+): number {
   if (wayBack?.keepsBadValue || wayBack?.valueFault) return 1;
-  return down.length + silent.length + older.length + forgotten.length === 0 ? 0 : 2;
+  return down.length + silent.length + older.length + forgotten.length + withoutSecret.length === 0 ? 0 : 2;
 }
 
 /** True if a rollback would neither deploy to a host nor retain a value. */
@@ -83,8 +85,8 @@ export function isRejected(results: readonly HostResult[]): boolean {
 
 /** Lists the members that are not taking part, grouped by reason. */
 export function absentTexts(
-  { down = [], silent = [], older = [], left = [], forgotten = [] }: Partial<
-    Pick<RolloutPlan, "down" | "silent" | "older" | "left" | "forgotten">
+  { down = [], silent = [], older = [], left = [], forgotten = [], withoutSecret = [] }: Partial<
+    Pick<RolloutPlan, "down" | "silent" | "older" | "left" | "forgotten" | "withoutSecret">
   >,
 ): string[] {
   return Object.entries({
@@ -92,6 +94,7 @@ export function absentTexts(
     "No answer": silent,
     "Too old": older,
     "Left the cluster": left,
+    "Waiting for a secret": withoutSecret,
     "Version unknown, because the records are lost": forgotten,
   })
     .flatMap(([title, names]) => names.length === 0 ? [] : `${title}: ${listNames(names)}`);

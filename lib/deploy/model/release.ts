@@ -17,7 +17,6 @@ import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base
 import { FILES_MAX, ID_DIGITS, isFileName } from "../../transfer/file_set.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { SENDER_LENGTH_MAX } from "../../retained/entry.ts";
-import { ORIGINS } from "./origins.ts";
 import { RESULT } from "./phases.ts";
 import { isValidRevision, REVISION, type Revision, REVISION_FIELD } from "../../retained/revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "./version_identity.ts";
@@ -109,6 +108,12 @@ export const KNOWN_RELEASE = objectOf({
 ]);
 export type KnownRelease = Of<typeof KNOWN_RELEASE>;
 
+/**
+ * Only for a set that contains a secret, because it predates 3.0.0 or the `secrets` key: a hash of its other files. Sets
+ * that differ only in a secret are one build.
+ */
+export const BUILD = TEXT;
+
 /** The details of a run that matter for a rollback. */
 export const PAST_RUN = objectOf({
   /** Missing if the run was restored from a cursor backup. */
@@ -127,11 +132,8 @@ export const PAST_RUN = objectOf({
   ageMs: NUMBER,
   /** True if the host recorded neither files nor an intent. Either the run is old, or both fields were lost. */
   mayLackFiles: FLAG,
-  /** The origins of its files. Only for the last run and the last successful run. */
-  origins: ORIGINS,
-  /** Its files that no command has meant for all hosts. Missing if the set has no origins. */
-  limited: listOf(objectOf({ name: TEXT, key: TEXT })),
-}, ["version", "payload", "files", "revision", "wasCurrent", "mayLackFiles", "origins", "limited"]);
+  build: BUILD,
+}, ["version", "payload", "files", "revision", "wasCurrent", "mayLackFiles", "build"]);
 export type PastRun = Of<typeof PAST_RUN>;
 
 const IDENTITY = objectOf({ version: TEXT, files: TEXT });
@@ -141,7 +143,7 @@ export const ROLLBACK_MARK = objectOf({
   versions: listOf(IDENTITY),
   /** The version that the user named. If set, all other versions are rolled back, regardless of `versions`. */
   to: IDENTITY,
-  /** With `-keep-files`: the ID of the set that is installed in place of the named version's. */
+  /** Only in stored marks: the ID of the set that `-keep-files` installed in place of the named version's. */
   instead: TEXT,
   /** The revision of the first release to undo. Missing if unknown. */
   since: REVISION,

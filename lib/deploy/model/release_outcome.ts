@@ -35,7 +35,9 @@ export const RELEASE_OUTCOME = objectOf({
    * in old records.
    */
   alreadyFailing: listOf(TEXT),
-}, ["hosts", "failedHosts", "wasStopped", "isForAll", "alreadyFailing"]);
+  /** True for a rollback with `-keep-files`. */
+  keepsSecrets: FLAG,
+}, ["hosts", "failedHosts", "wasStopped", "isForAll", "alreadyFailing", "keepsSecrets"]);
 export type ReleaseOutcome = Of<typeof RELEASE_OUTCOME>;
 
 /** Builds the `mark` field of a rollout's outcome. */

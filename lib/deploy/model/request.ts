@@ -6,7 +6,7 @@ import { faultOfFiles, FILES_MAX } from "../../transfer/file_set.ts";
 import { userOf } from "./labels.ts";
 import { AUTO, type CheckedOptions, type Option, OPTIONS, type SentOptions } from "./options.ts";
 import { versionOf } from "../../retained/payload_version.ts";
-import { GRANT, ORIGINS } from "./origins.ts";
+import { COMMAND_SECRETS } from "./sends.ts";
 import { KEPT_FILES } from "./progress.ts";
 import type { RollbackMark } from "./release.ts";
 import { REVISION, type Revision } from "../../retained/revision.ts";
@@ -23,9 +23,10 @@ export interface CommonRequest extends Partial<SentOptions> {
 
 export interface RolloutRequest extends CommonRequest {
   readonly payload: Uint8Array | null;
-  /** The ID of the file set that the client uploaded. */
-  readonly files?: string | undefined;
-  /** With `keepFiles`: the ID of the set to keep files from. The targets must still run it when the lease is granted. */
+  /**
+   * Set by `serf app`, with `keepFiles`: the ID of the set that the targets must still run when the lease is granted. An
+   * uploaded `.env` is then an edit of this host's copy.
+   */
   readonly keepFrom?: string | undefined;
   /** The names of the uploaded files. */
   readonly namedFiles?: readonly string[] | undefined;
@@ -60,12 +61,10 @@ export const SETTINGS = objectOf({
   dropped: listOf(TEXT),
   /** If each host chooses a set of its own, `files` is "", and this is the ID of one of those sets. */
   someSet: TEXT,
-  /** The origins of the files, and the grants that they gain if the rollout succeeds. */
-  origins: ORIGINS,
-  meant: listOf(GRANT),
+  /** True if the version consists only of its payload and the secrets. */
+  hasNoFiles: FLAG,
+  secrets: COMMAND_SECRETS,
   kept: KEPT_FILES,
-  /** A warning about the kept files, to be included in the plan. */
-  keptWarning: TEXT,
   by: TEXT,
   filterNodes: listOf(TEXT),
   filterTags: mapOf(TEXT),
@@ -76,17 +75,19 @@ export const SETTINGS = objectOf({
   /** For a rollback: the first release to undo, and whether the user named a version. See `ROLLBACK_MARK`. */
   since: REVISION,
   hasNamedVersion: FLAG,
-  /** The ID of the named version's set, if `files` has separate updates on top of it. */
-  namedSet: TEXT,
+  /** True for a rollback that undoes only secrets. */
+  undoesRotation: FLAG,
   /** True for a rollback started by `-auto-rollback`. */
   isAutomatic: FLAG,
   /** True if the user gave a nonzero `-observe`, rather than relying on the default. */
   asksToObserve: FLAG,
   /** True if the user gave `-batch`. */
   hasBatch: FLAG,
-  /** True for a rollout to all hosts without a `-retain` flag. It replaces the retained value, if there is one. */
+  /** True for a rollout with a filter and `-retain`, whose version needs no retaining. `retain` is then false. */
+  isRetainedAlready: FLAG,
+  /** True without a `-retain` flag. The rollout replaces a retained value if it brings all hosts to its version. */
   retainsByDefault: FLAG,
-  /** Why the files keep it from doing so, or keep a rollback from retaining its version. */
+  /** Why the files keep it from doing so. */
   retentionObstacle: TEXT,
   ...OPTION_SCHEMAS,
 }, [
@@ -94,14 +95,14 @@ export const SETTINGS = objectOf({
   "retentionObstacle",
   "dropped",
   "someSet",
-  "origins",
-  "meant",
+  "hasNoFiles",
+  "secrets",
   "kept",
-  "keptWarning",
+  "isRetainedAlready",
   "alsoNodes",
   "since",
   "hasNamedVersion",
-  "namedSet",
+  "undoesRotation",
   "isAutomatic",
   "asksToObserve",
   "hasBatch",
@@ -126,7 +127,7 @@ export function settingsOf(request: RolloutRequest): Settings {
     name,
     payload: encodePayload(payload),
     version: versionOf(payload),
-    files: request.files ?? "",
+    files: "",
     namedFiles,
     ...drop.length > 0 && { dropped: drop },
     by: userOf(user),
@@ -136,7 +137,7 @@ export function settingsOf(request: RolloutRequest): Settings {
     ...options,
     ...request.observe && options.observeMs > 0 && { asksToObserve: true },
     ...request.batch && { hasBatch: true },
-    ...request.retainsByDefault && filterNodes.length + filterTags.size === 0 && { retainsByDefault: true },
+    ...request.retainsByDefault && { retainsByDefault: true },
   };
 }
 
@@ -145,10 +146,10 @@ export function withoutForwardOptions(
   {
     dropped: _dropped,
     someSet: _someSet,
-    origins: _origins,
-    meant: _meant,
+    hasNoFiles: _hasNoFiles,
+    secrets: _secrets,
     kept: _kept,
-    keptWarning: _warning,
+    isRetainedAlready: _isRetained,
     retainsByDefault: _retains,
     retentionObstacle: _obstacle,
     ...settings
@@ -159,13 +160,15 @@ export function withoutForwardOptions(
   return { ...settings, ...Object.fromEntries(defaults) };
 }
 
-export function isRollback({ takesBack }: Pick<Settings, "takesBack">): boolean {
-  return takesBack.length > 0;
+export function isRollback(
+  { takesBack, undoesRotation = false }: Pick<Settings, "takesBack" | "undoesRotation">,
+): boolean {
+  return takesBack.length > 0 || undoesRotation;
 }
 
-/** True if a rollout must not leave a retained value behind that it has replaced on the hosts. */
-export function replacesValue({ retain, retainsByDefault = false }: Settings): boolean {
-  return retain || retainsByDefault;
+/** True if a rollout changes only secrets. */
+export function isRotation({ secrets }: Settings): boolean {
+  return secrets?.sends.some(({ kind }) => kind === "rotation") ?? false;
 }
 
 export function hasSelection({ filterNodes, filterTags }: Settings): boolean {
@@ -173,13 +176,12 @@ export function hasSelection({ filterNodes, filterTags }: Settings): boolean {
 }
 
 /** Turns these settings into rollback settings. If the mark names a version, the settings must have that version. */
-export function withMark(settings: Settings, { versions, to, instead, since }: RollbackMark): Settings {
+export function withMark(settings: Settings, { versions, to, since }: RollbackMark): Settings {
   return {
     ...settings,
     takesBack: versions.map(identityKey),
     ...since && { since },
     ...to && { hasNamedVersion: true },
-    ...instead && { namedSet: to!.files },
   };
 }
 
@@ -188,11 +190,10 @@ export function withMark(settings: Settings, { versions, to, instead, since }: R
  * @param until the rollback's revision, or undefined before its first turn.
  */
 export function markOf(settings: Settings, until: Revision | undefined): RollbackMark {
-  const { takesBack, since, hasNamedVersion, version, files, namedSet = files } = settings;
+  const { takesBack, since, hasNamedVersion, version, files } = settings;
   return {
     versions: takesBack.map(decodeIdentityKey),
-    ...hasNamedVersion && { to: { version, files: namedSet } },
-    ...namedSet !== files && { instead: files },
+    ...hasNamedVersion && { to: { version, files } },
     ...since && { since },
     ...until && { until },
   };

@@ -6,7 +6,7 @@
  * the host catches up on a version that it missed.
  */
 import type { RetainedEntry } from "../../retained/entry.ts";
-import type { Grant, Origins } from "./origins.ts";
+import type { CommandSecrets } from "./sends.ts";
 import type { Intent } from "./release.ts";
 import type { Revision } from "../../retained/revision.ts";
 
@@ -24,9 +24,12 @@ export interface RunRequest {
   readonly from: string;
   /** The ID of the file set that the leader specified. */
   readonly files?: string;
-  /** The origins of that set, and what the rollout's command meant to change. See file_rule.ts. */
-  readonly origins?: Origins;
-  readonly meant?: readonly Grant[];
+  /** True if the version consists only of its payload and the secrets. */
+  readonly hasNoFiles?: boolean;
+  /** What a rollout adds to the list of sends. Missing if its leader runs 2.0.0. */
+  readonly secrets?: CommandSecrets;
+  /** True for a catch-up that repeats the last run's version and revision, in order to apply a missed secret. */
+  readonly isForSecrets?: boolean;
   /** Why the leader started the run. Only for a rollout. */
   readonly intent?: Intent;
   /** True for an event that was still queued for its handler when the agent stopped. */

@@ -61,9 +61,3 @@ export function withinLimit(
   const dropped = new Set(runs.filter((run) => !spared.has(run)).slice(0, runs.length - RUNS_MAX));
   return runs.filter((run) => !dropped.has(run));
 }
-
-/** Adds the origins of the run's files. */
-export function withOrigins<T extends MarkedRun>(run: T): T {
-  const origins = run.recorded.files?.origins;
-  return origins === undefined ? run : { ...run, origins };
-}

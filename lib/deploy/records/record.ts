@@ -9,6 +9,7 @@ import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, storedAs, TEXT } from "
 import { versionIn } from "../../retained/entry.ts";
 import { CAUSE } from "../model/failure.ts";
 import { type RunSummary, TRIGGER } from "../model/inventory.ts";
+import { SECRET_USE } from "../model/sends.ts";
 import { SENT_SET } from "../model/origins.ts";
 import { RESULT } from "../model/phases.ts";
 import { INTENT } from "../model/release.ts";
@@ -70,6 +71,8 @@ const RUN = objectOf({
 export const RUN_EXTRAS = objectOf({
   cause: CAUSE,
   files: SENT_SET,
+  /** Has an entry for each name that was a secret at the time. A secret inside `files` was not used. */
+  secrets: listOf(SECRET_USE),
   /** Missing in old records. See inferred_intents.ts. */
   intent: INTENT,
   /** Orders an event that has no revision relative to the releases. */
@@ -96,6 +99,7 @@ export const RUN_EXTRAS = objectOf({
   "unverified",
   "cause",
   "files",
+  "secrets",
   "intent",
   "eventRevision",
   "hasNotBegun",
@@ -105,6 +109,8 @@ export const RUN_EXTRAS = objectOf({
   "currentAt",
 ]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
+
+export type RecordedFiles = Pick<RecordedRun, "files" | "secrets">;
 
 export const NAME_RECORD = objectOf({
   name: TEXT,

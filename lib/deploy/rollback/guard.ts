@@ -111,7 +111,7 @@ function whyNobodyGets(
   mark: RollbackMark,
   routes: Routes,
 ): string | undefined {
-  const [to, { versions }] = [restoredBy(mark), mark];
+  const { to, versions } = mark;
   const isPresent = (version: VersionIdentity | undefined) =>
     hosts.values().some((host) => hasVersion(host, version));
   if (routes.destinations.size + routes.stranded.length > 0 || isPresent(to) && !versions.some(isPresent)) {

@@ -188,6 +188,16 @@ export function undoneBy(history: DeploymentHistory, mark: RollbackMark): KnownR
   );
 }
 
+/** Returns a predicate that is true for two sets of a payload that differ only in a secret. */
+export function sameBuildTest(
+  { hosts, others }: DeploymentHistory,
+): (a: VersionIdentity, b: VersionIdentity) => boolean {
+  const runs = [...hosts.values(), ...others].flatMap((member) => member.runs);
+  const builds = new Map(runs.flatMap(({ files, build }) => build ? [[files, build]] : []));
+  return (a, b) =>
+    a.version === b.version && (builds.get(a.files) ?? a.files) === (builds.get(b.files) ?? b.files);
+}
+
 /** The last run that actually executed, which determines the host's current version. */
 export function lastRunOf({ runs }: MemberHistory): PastRun | undefined {
   return runs.findLast(({ wasCurrent }) => !wasCurrent);

@@ -1,6 +1,6 @@
 /**
  * Detects when a rollback would give a host a version that was only meant for other hosts, such as a canary
- * version. rollback_rule.ts has a stricter rule for files.
+ * version.
  */
 import type { KnownRelease } from "../model/release.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
@@ -22,8 +22,7 @@ export function leftOutHosts(
   const receivers = new Map([...retained ? catchingUp(history, retained) : [], ...destinations]);
   return [...Map.groupBy(receivers, ([, version]) => identityKey(version)).values()].flatMap((same) => {
     const version = same[0]![1];
-    const members = same.map(([member]) => member).filter(leftOutTest(history, version))
-      .filter((member) => version.files === "" || history.hosts.get(member)?.takesFiles === false);
+    const members = same.map(([member]) => member).filter(leftOutTest(history, version));
     return members.length === 0 ? [] : { version, members };
   });
 }
@@ -61,7 +60,7 @@ function limitedReleases(
 }
 
 /** Returns a predicate that matches hosts that were members when the version was released, but were not selected. */
-export function leftOutTest(
+function leftOutTest(
   history: DeploymentHistory,
   version: VersionIdentity,
 ): (member: string) => boolean {

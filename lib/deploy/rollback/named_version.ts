@@ -8,8 +8,15 @@ import {
   meantBy,
   type VersionIdentity,
 } from "../model/version_identity.ts";
-import { type DeploymentHistory, isForAllHosts, quoted, Refusal, targetsOf } from "./history.ts";
-import { hasEndedWell, isInEffect, outcomesOf, reasonsToAvoid } from "./outcomes.ts";
+import {
+  type DeploymentHistory,
+  isForAllHosts,
+  quoted,
+  Refusal,
+  sameBuildTest,
+  targetsOf,
+} from "./history.ts";
+import { hasEndedWell, isInEffect, reasonsToAvoid } from "./outcomes.ts";
 
 /** Every version that appears in a release or in a selected host's runs. */
 export function knownVersions(
@@ -41,15 +48,10 @@ export function versionMeantBy(
       : `Known versions: ${list(versions)}`;
     throw new Refusal(`No target has a record of the version '${word}'. ${known}`);
   }
-  const successes = lastSuccesses(history, releases, word);
-  // An unfinished rollback with `-keep-files` leaves some hosts with the set that it replaces.
-  const isReplaced = ({ files }: VersionIdentity) =>
-    outcomesOf(history).some(({ mark: { to, instead } }) =>
-      to?.files === files && successes.some((each) => each.files === instead)
-    );
-  const [last, ...others] = successes.filter((each) => !isReplaced(each));
+  const [last, ...others] = lastSuccesses(history, releases, word);
+  const isSameBuild = sameBuildTest(history);
   // A host that was down during a rollback has not marked its run, so the outcomes must agree too.
-  const isClear = last !== undefined && others.length === 0 &&
+  const isClear = last !== undefined && others.every((other) => isSameBuild(other, last)) &&
     reasonsToAvoid(history, last, [...history.hosts.keys()]).length === 0;
   if (isClear) return last;
   throw new Refusal(`'${word}' matches more than one set of files: ${list(meant)}`);

@@ -5,7 +5,7 @@
 import { listNames } from "../../base/human_text.ts";
 import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted } from "./history.ts";
-import { type LeftOut, leftOutHosts, leftOutTest, unselectedDownHosts } from "./left_out.ts";
+import { type LeftOut, leftOutHosts, unselectedDownHosts } from "./left_out.ts";
 import type { Routes } from "./routes.ts";
 
 /** What the leader knows besides the records. */
@@ -21,8 +21,6 @@ export interface FleetState {
   readonly lastStamps: readonly number[];
   /** True for `-auto-rollback`. */
   readonly isAutomatic: boolean;
-  /** Why the files that the rollback keeps must not be retained. */
-  readonly obstacle?: string | undefined;
   /** True once the rollback has acquired its lease. */
   readonly hasStarted?: boolean;
 }
@@ -50,22 +48,17 @@ export function decideRetention(history: DeploymentHistory, routes: Routes, flee
     hasRetained && !routes.destinations.has(member) && !fleet.current.has(member)
   );
   const offered = lacking.filter(([, { wasSkipped }]) => wasSkipped).map(([member]) => member);
-  // Without files, a manual rollback refuses to spread a canary instead (see guard.ts).
-  const wasLeftOut = routes.main.files === "" ? () => false : leftOutTest(history, routes.main);
   // A failing host is not serving any traffic, so it can safely catch up immediately.
-  const lagging = lacking.filter(([member, { wasSkipped }]) =>
-    !wasSkipped && !fleet.failing.has(member) || routes.withheld.has(member) || wasLeftOut(member)
-  );
+  const lagging = lacking.filter(([member, { wasSkipped }]) => !wasSkipped && !fleet.failing.has(member));
   const behind = [...lagging.map(([member]) => member), ...fleet.behindOutside];
-  const down = routes.value !== "taken-back"
-    ? []
-    : fleet.isAutomatic
+  // A manual rollback refuses to spread a canary instead (see guard.ts).
+  const down = routes.value === "taken-back" && fleet.isAutomatic
     ? unselectedDownHosts(history, routes.main)
-    : history.away.filter(wasLeftOut);
-  if (behind.length + down.length === 0 && fleet.obstacle === undefined) return { retains: true, offered };
+    : [];
+  if (behind.length + down.length === 0) return { retains: true, offered };
   const why = behind.length > 0
     ? `${listNames(behind)} would then deploy it immediately`
-    : fleet.obstacle ?? `it may not be meant for ${listNames(down)}`;
+    : `it may not be meant for ${listNames(down)}`;
   return { ...NONE, warning: `${quoted({ ...fleet.main, files: "" })} will not be retained, because ${why}` };
 }
 

@@ -10,7 +10,6 @@ import {
   isMarkedBy,
   type KnownRelease,
   type PastRun,
-  restoredBy,
   type RollbackMark,
 } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
@@ -24,10 +23,10 @@ import {
   Refusal,
   releaseOf,
   releasesOf,
+  sameBuildTest,
   undoneBy,
 } from "./history.ts";
 import { type KnownOutcome, outcomesOf, rollbacksOf, wasNamedAfter } from "./outcomes.ts";
-import { RollbackRule } from "./rollback_rule.ts";
 
 export interface Routes {
   /** The hosts that need a run, and the version that each will deploy. */
@@ -36,10 +35,8 @@ export interface Routes {
   readonly concerned: ReadonlyMap<string, VersionIdentity>;
   /** The hosts that must roll back, but have no version to return to. */
   readonly stranded: readonly string[];
-  /** The hosts among them that would get files that are not meant for them, with that version. */
-  readonly withheld: ReadonlyMap<string, VersionIdentity>;
-  /** The withheld hosts whose present payload no other host is leaving, so that nothing speaks against it. */
-  readonly spared: readonly string[];
+  /** The hosts that need no other version, and the version that each has. They may still need other secrets. */
+  readonly staying: ReadonlyMap<string, VersionIdentity>;
   /** The release's targets that have lost their records. */
   readonly forgotten: readonly string[];
   /** The version that most hosts will return to, or have already returned to. */
@@ -64,8 +61,6 @@ interface MarkedHost {
   readonly good: VersionIdentity | undefined;
   /** The version that the host keeps. Undefined if it must roll back. */
   readonly kept: VersionIdentity | undefined;
-  /** Set in place of `good` if the host must not get that version's files. */
-  readonly withheld?: VersionIdentity;
 }
 
 /**
@@ -73,26 +68,20 @@ interface MarkedHost {
  *   up on different versions.
  */
 export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes {
-  const hosts = withoutForeignFiles(history, mark, withFollowers(markHosts(history, mark)));
+  const hosts = withFollowers(history, markHosts(history, mark));
   const returning = hosts.filter(({ mustReturn }) => mustReturn);
   const stranded = returning.filter(({ good }) => good === undefined);
   const concerned = hosts.filter((host) => host.isConcerned || host.mustReturn);
   const ends = endsOf(concerned.length > 0 ? concerned : hosts);
-  const withheld = new Map(stranded.flatMap(({ member, withheld }) => withheld ? [[member, withheld]] : []));
-  if (ends.size === 0 && withheld.size > 0) {
-    throw new Refusal(
-      `${listNames([...withheld.keys()])} would get the files of ${quoted([...withheld.values()][0]!)}, ` +
-        "which went only to other hosts. Only 'serf rollout' can promote such a version",
-    );
-  }
   if (ends.size === 0) throw noRollbackTarget(history, mark, endsOf(hosts));
 
-  const all = agreed([...ends.values()]);
+  const all = agreed(history, [...ends.values()]);
   const destinations = endsOf(
     returning.filter((host) => !hasVersion(host.history, ends.get(host.member))),
   );
   const main = all ?? byFrequency([...(destinations.size > 0 ? destinations : ends).values()])[0]!;
-  const value = judgeValue(history, mark, hosts, main, all !== undefined);
+  const isOfVersions = mark.versions.length > 0;
+  const value = isOfVersions ? judgeValue(history, mark, hosts, main, all !== undefined) : "other";
   if (value === "taken-back" && all === undefined && !history.hasOtherTargets) {
     throw new Refusal(
       `The hosts would roll back to different versions, and only one can be retained: ${endsText(ends)}`,
@@ -102,8 +91,12 @@ export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes
     destinations,
     concerned: endsOf(hosts.filter(({ isConcerned }) => isConcerned)),
     stranded: stranded.map(({ member }) => member),
-    withheld,
-    spared: sparedHosts(hosts),
+    staying: endsOf(
+      hosts.filter(({ member }) => !destinations.has(member)).map((host) => ({
+        ...host,
+        good: host.kept ?? host.good,
+      })),
+    ),
     forgotten: forgottenHosts(history, undoneBy(history, mark)),
     main,
     isAgreed: all !== undefined,
@@ -164,7 +157,7 @@ export function brokenByRollback(
 /** The versions that the hosts would return to if a release failed on all of them, most common first. */
 export function fallbacksOf(history: DeploymentHistory, mark: RollbackMark): VersionIdentity[] {
   const versions = markHosts(history, mark).flatMap(({ good }) => good ?? []);
-  const all = agreed(versions);
+  const all = agreed(history, versions);
   return all === undefined ? byFrequency(versions) : [all];
 }
 
@@ -188,7 +181,7 @@ function markHosts(history: DeploymentHistory, mark: RollbackMark): MarkedHost[]
       isConcerned: marked.size > 0,
       leaving,
       mustReturn,
-      good: restoredBy(mark) ?? own,
+      good: mark.to ?? own,
       kept: mustReturn ? undefined : own,
     };
   });
@@ -249,34 +242,9 @@ function markedRuns(runs: readonly PastRun[], mark: RollbackMark): Set<PastRun> 
 }
 
 /** A host that never had a successful run gets the same version as the other hosts, if they all agree. */
-function withFollowers(hosts: readonly MarkedHost[]): readonly MarkedHost[] {
-  const common = agreed(hosts.flatMap(({ good }) => good ?? []));
+function withFollowers(history: DeploymentHistory, hosts: readonly MarkedHost[]): readonly MarkedHost[] {
+  const common = agreed(history, hosts.flatMap(({ good }) => good ?? []));
   return hosts.map((host) => ({ ...host, good: host.good ?? common }));
-}
-
-/** A host that must not get the files is left without a version, so that it doesn't block the others' rollback. */
-function withoutForeignFiles(
-  history: DeploymentHistory,
-  { to, instead }: RollbackMark,
-  hosts: readonly MarkedHost[],
-): readonly MarkedHost[] {
-  const rules = new Map<string, RollbackRule>();
-  return hosts.map((host) => {
-    const { good, mustReturn, history: own } = host;
-    if (!mustReturn || !good?.files || own.runs.some(({ files }) => files === good.files)) return host;
-    if (!rules.has(good.files)) rules.set(good.files, new RollbackRule(history, to ?? good));
-    return rules.get(good.files)!.allows(own, instead !== undefined)
-      ? host
-      : { ...host, good: undefined, withheld: good };
-  });
-}
-
-function sparedHosts(hosts: readonly MarkedHost[]): string[] {
-  const left = new Set(
-    hosts.flatMap(({ withheld, leaving }) => withheld ? [] : Array.from(leaving, ({ version }) => version)),
-  );
-  return hosts.filter(({ withheld, history }) => withheld && !left.has(history.runs.at(-1)!.version))
-    .map(({ member }) => member);
 }
 
 /** The version that each host will end up on. */
@@ -328,9 +296,16 @@ function forgottenHosts({ hosts }: DeploymentHistory, taken: readonly KnownRelea
 }
 
 /** Returns the common version, or undefined if the versions differ. A version without files matches any file set. */
-function agreed(versions: readonly VersionIdentity[]): VersionIdentity | undefined {
-  const first = versions.find(({ files }) => files) ?? versions[0];
-  return first && versions.every((version) => isCompatible(version, first)) ? first : undefined;
+function agreed(
+  history: DeploymentHistory,
+  versions: readonly VersionIdentity[],
+): VersionIdentity | undefined {
+  const first = versions.find(({ files }) => files && files === history.value?.files) ??
+    versions.find(({ files }) => files) ?? versions[0];
+  const isSameBuild = sameBuildTest(history);
+  return first && versions.every((version) => isCompatible(version, first) || isSameBuild(version, first))
+    ? first
+    : undefined;
 }
 
 function byFrequency(versions: readonly VersionIdentity[]): VersionIdentity[] {
@@ -343,7 +318,7 @@ function noRollbackTarget(
   { versions }: RollbackMark,
   others: ReadonlyMap<string, VersionIdentity>,
 ): Refusal {
-  const bad = quoted(versions.at(-1)!);
+  const bad = versions.length === 0 ? "the last change of a secret" : quoted(versions.at(-1)!);
   const who = unanswered.length > 0 ? "No target that answered" : "No target";
   return new Refusal(
     others.size === 0

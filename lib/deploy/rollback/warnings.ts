@@ -1,6 +1,6 @@
 /** Warns about effects of a rollback that the user may not expect. Unlike guard.ts, this file never stops one. */
 import { ageText, listNames } from "../../base/human_text.ts";
-import { restoredBy, type RollbackMark } from "../model/release.ts";
+import type { RollbackMark } from "../model/release.ts";
 import { distinct, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, lastRunOf, quoted } from "./history.ts";
 import { failureText, reasonsToAvoid } from "./outcomes.ts";
@@ -23,7 +23,7 @@ function markedBadWarning(
   mark: RollbackMark,
   routes: Routes,
 ): string | undefined {
-  const to = restoredBy(mark);
+  const { to } = mark;
   if (to === undefined) return undefined;
   const members = [...routes.destinations.keys()];
   const reasons = reasonsToAvoid(history, to, members);

@@ -26,7 +26,7 @@ import { hasWholeSet } from "../file_choice/file_plan.ts";
 import { payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { fleetStateOf, type RollbackFacts } from "./rollback_facts.ts";
-import { RollbackFiles } from "./rollback_files.ts";
+import { unlistedChanges } from "./rollback_secrets.ts";
 
 /** The maximum number of earlier versions to ask the members about. */
 const ASKED_MAX = 4;
@@ -109,10 +109,7 @@ export class RollbackAdvice {
     for (const suggestion of safe.take(ASKED_MAX)) {
       const { main } = suggestion.routes;
       const payload = await payloadOf(this.#leader, history, main).catch(() => undefined);
-      if (payload === undefined || !await this.#hasFilesOf(main)) continue;
-      const mark = markReleasesAfter(history, suggestion.word);
-      const files = mark.instead && await RollbackFiles.of(this.#leader, history);
-      if (!files || !await files.spreadsKeptUpdate(mark, suggestion.routes)) return suggestion;
+      if (payload !== undefined && await this.#hasFilesOf(main)) return suggestion;
     }
     return undefined;
   }
@@ -127,7 +124,7 @@ export class RollbackAdvice {
     const routes = routesOf(history, mark);
     checkRoutes(history, mark, routes, false);
     const retention = decideRetention(history, routes, fleetStateOf(this.#facts, routes.main, false));
-    return leftOutBy(history, routes, retention).length + routes.withheld.size === 0 &&
+    return leftOutBy(history, routes, retention).length === 0 &&
         isKnownToWork(history, routes)
       ? routes
       : undefined;
@@ -137,17 +134,30 @@ export class RollbackAdvice {
     const { name, alsoNodes } = this.#settings;
     // The hosts' tags may have changed since the command selected them.
     const selection = alsoNodes ? { filterNodes: alsoNodes, filterTags: {} } : this.#settings;
-    const files = await RollbackFiles.of(this.#leader, this.#facts.history);
-    const kept = await files.keptUpdates(routes, { ...selection, name }, word);
-    const command = kept?.command ?? rollbackToCommand(name, selection, word);
+    const { fleet, history } = this.#facts;
     const version = quoted({ version: word, files: "" });
-    const changed = (await changedFiles(this.#leader, this.#facts.history, routes.destinations)).filter((
-      file,
-    ) => !kept?.names.includes(file));
+    // Without a `secrets` key, only the ID restores several files. Otherwise, an ID must not also restore the secrets.
+    const isWhole = (await unlistedChanges(this.#leader, this.#facts, routes)).length > 1;
+    const isSigned = fleet.facts.values().some(({ needsSignature }) => needsSignature);
+    const hasSecrets = this.#leader.files.secrets.log.has(name);
+    const needsId = isWhole || isSigned && hasSecrets;
+    const flags = !needsId && hasSecrets && word !== routes.main.version ? ["-keep-files"] : [];
+    const command = rollbackToCommand(
+      name,
+      selection,
+      needsId ? `${routes.main.version}@${routes.main.files}` : word,
+      flags,
+    );
+    const secrets = fleet.inquiry?.files;
+    const changed = (await changedFiles(this.#leader, history, routes.destinations)).filter((file) =>
+      !secrets?.has(file)
+    );
     const effect = changed.length === 0
       ? ""
       : `Restoring ${version} would change these files: ${changed.join(", ")}. `;
-    return `${effect}To go to ${version}, run: ${command}`;
+    return `${effect}To go to ${version}${
+      needsId && hasSecrets ? " with the secrets that it last had" : ""
+    }, run: ${command}`;
   }
 
   async #lostFilesTexts(versions: readonly VersionIdentity[]): Promise<string[]> {

@@ -19,6 +19,7 @@ export async function askForRollback(leader: LeaderContext, settings: Settings):
   const fleet = new Fleet(leader.cluster, settings);
   const members = await findMembers(leader, fleet, settings, true);
   if (members.targets.length > 0) {
+    await fleet.askSecrets(leader.files.secrets);
     return { fleet, members, history: await askHistory(leader, fleet, settings, members) };
   }
   throw new Error(

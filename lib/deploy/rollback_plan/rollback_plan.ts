@@ -1,6 +1,5 @@
 /** Builds the plan for a manual or automatic rollback, using the decision logic in lib/deploy/rollback. */
 import { versionIn } from "../../retained/entry.ts";
-import { fileFlags, filesText, rolloutCommandOrPattern, selectionFlags } from "../model/advised_command.ts";
 import type { Origin, RollbackPlan, RolloutPlan } from "../model/progress.ts";
 import type { RollbackMark } from "../model/release.ts";
 import { markOf, type Settings } from "../model/request.ts";
@@ -14,16 +13,17 @@ import {
 } from "../model/version_identity.ts";
 import { presentVersions } from "../rollback/alternatives.ts";
 import { checkDestinations } from "../rollback/guard.ts";
-import { type DeploymentHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
+import { type DeploymentHistory, lastRunOf, releasesOf } from "../rollback/history.ts";
 import { knownVersions } from "../rollback/named_version.ts";
 import { decideRetention, leftOutBy } from "../rollback/retention.ts";
-import { brokenByRollback, type Routes, routesOf } from "../rollback/routes.ts";
+import { brokenByRollback, routesOf } from "../rollback/routes.ts";
 import { rollbackWarnings } from "../rollback/warnings.ts";
 import { changedFiles } from "./changed_files.ts";
 import { Fleet, type SelectedMembers } from "../fleet/fleet.ts";
 import { askHistory, payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { RollbackAdvice } from "./rollback_advice.ts";
+import { changedSecrets } from "./rollback_secrets.ts";
 import { fleetStateOf } from "./rollback_facts.ts";
 
 /**
@@ -45,43 +45,43 @@ export async function planRollback(
 
   const facts = { fleet, members, history };
   const state = fleetStateOf(facts, identityOf(settings), isAutomatic);
-  const retention = decideRetention(history, routes, {
-    ...state,
-    hasStarted: until !== undefined,
-    obstacle: settings.retentionObstacle,
-  });
-  checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
-
+  const retention = decideRetention(history, routes, { ...state, hasStarted: until !== undefined });
+  const { undoesRotation = false } = settings;
+  if (!undoesRotation) {
+    checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
+  }
+  const secrets = changedSecrets(facts, await fleet.inquiry?.secrets(settings.secrets), routes);
+  const destinations = new Map([
+    ...routes.destinations,
+    ...routes.staying.entries().filter(([name]) => secrets.has(name)),
+  ]);
   const { retains, offered, warning } = retention;
   const targets = [...history.hosts.keys()];
   const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
-  const running = new Set([...routes.destinations.keys(), ...routes.stranded, ...offered]);
+  const running = new Set([...destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
-  // No host can compare a set that `-keep-files` has just made.
-  const compared = new Map(
-    Array.from(routes.destinations, ([name, to]) => [name, settings.kept ? mark.to! : to]),
+  const secretNames = fleet.inquiry?.files;
+  const ofVersions = (await changedFiles(leader, history, routes.destinations)).filter((file) =>
+    !secretNames?.has(file)
   );
-  const changed = (await changedFiles(leader, history, compared)).filter((file) =>
-    !settings.kept?.names.includes(file)
-  );
+  const changed = [...new Set([...ofVersions, ...[...secrets.values()].flat()])].sort();
   const broken = brokenByRollback(history, mark, routes);
-  const isDone = running.size === 0 && !retains && !isAutomatic;
+  const isDone = running.size === 0 && !retains && !isAutomatic && !undoesRotation;
   const advice = isDone && await new RollbackAdvice(leader, settings, facts).afterAutoRollback(mark);
   // Groups with different files roll back one at a time, and only the last command can tell what stays retained.
   const isLastGroup = members.outside.every((name) =>
     history.value?.version !== settings.version && fleet.facts.get(name)!.good?.version === settings.version
   );
   const wayBack: RollbackPlan = {
-    ...await describeRoutes(leader, history, settings, mark, routes.destinations),
+    ...await describeRoutes(leader, history, settings, mark, destinations),
+    ...undoesRotation && { isRotation: true, from: rotationOrigins(leader, settings) },
     retains,
     ...changed.length > 0 && { changedFiles: changed },
-    running: [...routes.destinations.keys()].filter((name) => lastState(name) === "running"),
+    running: [...destinations.keys()].filter((name) => lastState(name) === "running"),
     ...running.size === 0 && { present: presentVersions(history) },
     ...advice && { advice },
     ...routes.stranded.length > 0 && { stranded: routes.stranded },
-    ...routes.withheld.size > 0 && { withheld: await withheldTexts(leader, history, routes) },
     ...broken.length > 0 && { broken },
-    ...routes.spared.length > 0 && { spared: routes.spared },
     ...routes.value === "taken-back" && !retains && isLastGroup && { keepsBadValue: true },
   };
   return {
@@ -94,31 +94,26 @@ export async function planRollback(
     warnings: [
       ...plan.warnings,
       ...rollbackWarnings(history, mark, routes),
-      ...[settings.keptWarning, warning].filter((text) => text !== undefined),
+      ...warning === undefined ? [] : [warning],
     ],
-    ...settings.kept && { kept: settings.kept },
     wayBack,
   };
 }
 
-/** Says which files each host must not get, and how to send them. */
-function withheldTexts(
-  leader: LeaderContext,
-  history: DeploymentHistory,
-  { withheld }: Routes,
-): Promise<NonNullable<RollbackPlan["withheld"]>> {
-  const { name } = history;
-  return Promise.all(Array.from(withheld, async ([member, version]) => {
-    const set = await leader.files.search.byId({ name, version: version.version, id: version.files }, "");
-    const files = set?.files.map((file) => file.name) ?? [];
-    const flags = [...selectionFlags({ filterNodes: [member], filterTags: {} }), ...fileFlags(files)];
-    const payload = await payloadOf(leader, history, version).catch(() => undefined);
-    const command = rolloutCommandOrPattern(flags, name, { ...payload !== undefined && { payload } });
-    const failure =
-      `it must not get the ${filesText(files)} of ${quoted(version)}, which went only to other hosts. ` +
-      `To deploy that version here, run \`${command}\``;
-    return { member, failure };
-  }));
+/** The newest send of each secret that a rollback undoes. */
+function rotationOrigins({ cluster: { clock } }: LeaderContext, { secrets }: Settings): Origin[] {
+  const newest = new Map(
+    secrets!.sends.toSorted((a, b) => a.stamp - b.stamp).map((send) => [send.file, send]),
+  );
+  return Array.from(
+    newest,
+    ([file, { by, from, atMs }]) => ({
+      version: file,
+      by,
+      from,
+      ageMs: Math.max(0, Math.round(clock.wallMs() - atMs)),
+    }),
+  );
 }
 
 /** Moves the targets that did not report their records to the plan's `silent` list. */

@@ -4,10 +4,12 @@
  */
 import { errorText } from "../../base/error_text.ts";
 import { listNames } from "../../base/human_text.ts";
-import type { CommandUpload } from "../file_sets/command_upload.ts";
+import { mergeSends } from "../model/sends.ts";
+import { lastRotation, sendsOfReleases, sendsSince } from "../rollback/undone_sends.ts";
+import { selectorOf } from "../secrets/selector.ts";
 import type { RolloutPlan } from "../model/progress.ts";
-import { restoredBy } from "../model/release.ts";
 import {
+  isRotation,
   type RollbackRequest,
   type Settings,
   settingsOf,
@@ -17,15 +19,14 @@ import {
 import type { Revision } from "../../retained/revision.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { checkDestinations, checkRoutes } from "../rollback/guard.ts";
-import { type DeploymentHistory, Refusal, runningReleases } from "../rollback/history.ts";
+import { Refusal, runningReleases } from "../rollback/history.ts";
 import { routesOf } from "../rollback/routes.ts";
 import { markLastRelease, markOwnRelease, markReleasesAfter } from "../rollback/scope.ts";
 import { payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { RollbackAdvice } from "./rollback_advice.ts";
 import { askForRollback, type RollbackFacts } from "./rollback_facts.ts";
-import { RollbackFiles } from "./rollback_files.ts";
-import type { AskedRollback } from "./update_groups.ts";
+import { checkKeptSecrets } from "./rollback_secrets.ts";
 
 /** What a rollback has stopped. `silent` has the members that did not confirm. */
 export interface Stopped {
@@ -52,20 +53,13 @@ export type StopOthers = (
 export async function planRequestedRollback<Planned>(
   leader: LeaderContext,
   request: RollbackRequest,
-  upload: CommandUpload | undefined,
   stop: StopOthers,
   plan: (settings: Settings) => Promise<Planned>,
 ): Promise<Planned> {
   const settings = withoutForwardOptions(settingsOf({ ...request, payload: null }));
   const { facts, hasStopped } = await stopOthers(leader, settings, stop, request.version === undefined);
-  const { history } = facts;
   try {
-    const mark = request.version === undefined
-      ? markLastRelease(history)
-      : markReleasesAfter(history, request.version);
-    return await plan(
-      await rollbackSettings(leader, history, { settings, mark, word: request.version, upload }),
-    );
+    return await plan(await rollbackSettings(leader, facts, settings, request.version));
   } catch (cause) {
     const stopped = hasStopped ? ["The rollout in progress was stopped"] : [];
     const advice = cause instanceof Refusal
@@ -126,8 +120,8 @@ export async function planAutoRollback<Planned>(
   const settings = { ...own, keepFiles: false, isAutomatic: true };
   const facts = await askForRollback(leader, settings);
   try {
-    const mark = markOwnRelease(facts.history, identityOf(settings), revision);
-    return await plan(await rollbackSettings(leader, facts.history, { settings, mark }));
+    const failed = { revision, isRotation: isRotation(forward) };
+    return await plan(await rollbackSettings(leader, facts, settings, undefined, failed));
   } catch (cause) {
     if (!(cause instanceof Refusal) || isRepeat) throw cause;
     const advice = await new RollbackAdvice(leader, settings, facts).afterRefusal(cause);
@@ -136,24 +130,60 @@ export async function planAutoRollback<Planned>(
 }
 
 /**
- * Completes a rollback's settings with the releases to undo and the version that most hosts return to.
+ * Completes a rollback's settings with the releases and sends to undo, and the version that most hosts return to.
+ * @param word the version as the user typed it.
+ * @param failed the rollout that `-auto-rollback` undoes.
  * @throws {Refusal} if the rollback is ambiguous or unsafe.
  */
 async function rollbackSettings(
   leader: LeaderContext,
-  history: DeploymentHistory,
-  asked: AskedRollback,
+  facts: RollbackFacts,
+  settings: Settings,
+  word: string | undefined,
+  failed?: { readonly revision: Revision; readonly isRotation: boolean },
 ): Promise<Settings> {
-  const { settings } = asked;
-  const routes = routesOf(history, asked.mark);
-  const { isAutomatic = false } = settings;
-  checkRoutes(history, asked.mark, routes, isAutomatic);
-  // A refusal about the files suggests commands for these destinations, so they must be safe.
-  checkDestinations(history, asked.mark, routes, [], isAutomatic);
-  const { mark, files } = await (await RollbackFiles.of(leader, history)).choose(asked, routes);
-  const main = mark === asked.mark ? routes.main : restoredBy(mark)!;
-  const payload = await payloadOf(leader, history, main);
-  return withMark({ ...keepingHosts(settings, history.selected ?? []), ...main, ...files, payload }, mark);
+  const { history, fleet: { inquiry }, members } = facts;
+  const isAutomatic = failed !== undefined;
+  const secrets = await inquiry?.secrets();
+  const rotation = secrets && word === undefined && failed?.isRotation !== false
+    ? lastRotation(history, secrets, isAutomatic)
+    : [];
+  const undoesRotation = rotation.length > 0;
+  if (undoesRotation && settings.keepFiles) {
+    const files = listNames([...new Set(rotation.map(({ file }) => file))]);
+    throw new Refusal(`The last rollout changed only ${files}, so -keep-files leaves nothing to roll back`);
+  }
+  const mark = undoesRotation
+    ? { versions: [] }
+    : failed
+    ? markOwnRelease(history, identityOf(settings), failed.revision)
+    : word === undefined
+    ? markLastRelease(history)
+    : markReleasesAfter(history, word);
+  const routes = routesOf(history, mark);
+  if (!undoesRotation) checkRoutes(history, mark, routes, isAutomatic);
+  const payload = await payloadOf(leader, history, routes.main);
+  const back = withMark({ ...keepingHosts(settings, history.selected ?? []), ...routes.main, payload }, mark);
+  if (secrets === undefined) return back;
+  if (settings.keepFiles || word !== undefined && word === mark.to!.version) {
+    // The refusals suggest commands for these destinations, so those must be safe.
+    checkDestinations(history, mark, routes, [], isAutomatic);
+    await checkKeptSecrets(leader, facts, secrets, back, routes);
+    return back;
+  }
+  const sends = undoesRotation
+    ? rotation
+    : mark.to
+    ? sendsSince(history, secrets, mark.to)
+    : sendsOfReleases(history, secrets, mark);
+  if (sends.length === 0) return back;
+  const to = await selectorOf(
+    settings,
+    members.selected.map((each) => inquiry!.tagged(each)),
+    leader.cluster.clock,
+  );
+  const undone = sends.map((send) => mergeSends(send, { ...send, undone: [to] }));
+  return { ...back, ...undoesRotation && { undoesRotation }, secrets: { sends: undone, uploaded: [] } };
 }
 
 /** Keeps these members selected, so that the rollback still includes them if a handler changes their tags. */

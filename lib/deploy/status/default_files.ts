@@ -1,11 +1,11 @@
 /**
  * Determines which files `serf rollout NAME VERSION` would install. The same VERSION, such as `v2`, may have been
- * deployed several times with different files. Without the `-file` flag, the command reuses the most recent files.
+ * deployed several times with different files. Without the `-file` flag, the command reuses the build that hosts run.
  * `serf doctor` needs to know which files those are, to avoid suggesting a command that installs the wrong files.
  */
 import type { Clock } from "../../base/ports.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { reusableSets } from "../file_sets/set_policy.ts";
+import { buildsOf } from "../file_sets/set_policy.ts";
 import type { SetSearch } from "../file_sets/set_search.ts";
 import type { Deployment } from "../model/inventory.ts";
 
@@ -39,7 +39,8 @@ export async function findDefaultFiles(
   const found = new Map<string, string>();
   const keyOf = (name: string, version: string) => JSON.stringify([name, version]);
   const searches = lookups.slice(0, LOOKUPS_MAX).map(async ({ name, version }) => {
-    found.set(keyOf(name, version), reusableSets(await search.knownSets(name, version))[0]?.id ?? "");
+    const [build, other] = buildsOf(await search.knownSets(name, version), []);
+    if (other === undefined) found.set(keyOf(name, version), build?.set.id ?? "");
   });
   await waitAtMost(clock, Promise.all(searches), LIMIT_MS);
   return (name, version) =>

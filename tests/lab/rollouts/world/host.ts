@@ -57,7 +57,7 @@ export class Host implements Computer {
   /** Whether `prepare` succeeds. */
   canPrepare = (): boolean => true;
   /** Is called when a handler begins. It can still set `handlerFault` for this run. */
-  beforeRun = (_payload: string): void => {};
+  beforeRun = (_payload: string, _files: Run["files"]): void => {};
   bootedMs = -3_600_000;
   /** The times at which the host was built. */
   readonly buildsMs = [0];

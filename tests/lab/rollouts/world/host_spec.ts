@@ -20,6 +20,8 @@ export interface HandlerSpec {
   readonly services?: readonly string[];
   readonly retained?: boolean;
   readonly files?: boolean;
+  readonly secrets?: readonly string[];
+  readonly signers?: string;
   readonly retries?: number;
   readonly restarts?: "agent" | "host";
   readonly timeout?: string;

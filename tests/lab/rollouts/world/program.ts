@@ -11,6 +11,7 @@ import { SimProcess } from "../../../../lib/sim/sim_process.ts";
 import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
 import type { LateRequests } from "./late_requests.ts";
 import { PipeListener } from "./pipe.ts";
+import type { SlowFilePorts } from "./slow_disk.ts";
 
 /** A command prints what its leader does within this time. */
 export const POLL_MS = 600;
@@ -32,7 +33,7 @@ export interface Computer {
   readonly bootedMs: number;
   readonly texts: ReadonlyMap<string, string>;
   readonly disks: Map<string, SimDisk>;
-  readonly largeFiles: ports.FilePorts & Pick<ports.Platform, "openInput">;
+  readonly largeFiles: SlowFilePorts;
   /** The process that listens for RPC. */
   readonly agent: Program | undefined;
   runScript(script: string, options: ports.ScriptOptions): Promise<ports.ScriptResult>;
@@ -125,7 +126,7 @@ export class Program {
       clock: isAgent ? this.process : sluggish(this.process),
       random: computer.random,
       ui: this.#ui(),
-      files: filesOf(computer.texts),
+      files: filesOf(computer),
       runtime: { os: "linux", arch: "amd64", cpuCount: 2, pid: 77, version: "deno 0.0.0" },
       env: (name) => name === "USER" ? "ci" : undefined,
       hostname: () => computer.name,
@@ -231,8 +232,8 @@ function diskAt(disks: Map<string, SimDisk>, path: string): SimDisk {
   return disks.get(path)!;
 }
 
-/** Files that can only be read. */
-function filesOf(texts: ReadonlyMap<string, string>): ports.Files {
+/** Files that can only be read, and the handlers' copies, which an agent reads to check a signature. */
+function filesOf({ texts, largeFiles }: Computer): ports.Files {
   const files: Partial<ports.Files> = {
     readText(path) {
       if (!texts.has(path)) throw new Error(`open ${path}: no such file or directory`);
@@ -240,7 +241,9 @@ function filesOf(texts: ReadonlyMap<string, string>): ports.Files {
     },
     stat: (path) =>
       texts.has(path) ? { isDirectory: false, isFile: true, isWorldReadable: false } : undefined,
-    listDirectory: () => [],
+    listDirectory: (path) => largeFiles.namesIn(path).map((name) => ({ name, isDirectory: false })),
+    writeText: () => Promise.resolve(),
+    remove: (path) => Promise.resolve(largeFiles.removeCopy(path)),
     absolutePath: (path) => path,
     refusePipes() {},
     isAllowed: () => true,

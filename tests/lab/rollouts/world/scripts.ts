@@ -50,7 +50,7 @@ interface Machine<Host> {
   readonly skips: { readonly payload: string; readonly atMs: number }[];
   needs(payload: string): boolean;
   canPrepare(): boolean;
-  beforeRun(payload: string): void;
+  beforeRun(payload: string, files: RunOn<Host>["files"]): void;
   releaseOf(version: string): Release;
   look(): void;
 }
@@ -106,7 +106,7 @@ export class Scripts<Host extends Machine<Host>> {
   }
 
   #handle(handler: HandlerSpec, options: ScriptOptions): Promise<ScriptResult> {
-    this.#host.beforeRun(payloadOf(options));
+    this.#host.beforeRun(payloadOf(options), this.#filesOf(options));
     const run = this.#newRun(handler, options);
     const { runMs, handler: plan } = run.release;
     const { promise, resolve } = Promise.withResolvers<ScriptResult>();
@@ -136,9 +136,7 @@ export class Scripts<Host extends Machine<Host>> {
       handler,
       name: env["SERF_USER_EVENT"]!,
       payload,
-      files: env["SERF_FILES"] === undefined
-        ? undefined
-        : this.#host.largeFiles.disk.filesIn(env["SERF_FILES"]),
+      files: this.#filesOf(options),
       release: { ...this.#host.releaseOf(payload), ...fault && { handler: fault } },
       services,
       image: this.#host.image,
@@ -150,6 +148,11 @@ export class Scripts<Host extends Machine<Host>> {
       backMs: Infinity,
       outcome: "running",
     };
+  }
+
+  #filesOf({ env }: ScriptOptions): RunOn<Host>["files"] {
+    const directory = env["SERF_FILES"];
+    return directory === undefined ? undefined : this.#host.largeFiles.disk.filesIn(directory);
   }
 
   #finish(run: RunOn<Host>, outcome: Outcome): void {

@@ -1,0 +1,87 @@
+/** Finds the targets that cannot take part because of their secrets, and those whose secrets a rollout changes. */
+import { listNames } from "../../base/human_text.ts";
+import { versionIn } from "../../retained/entry.ts";
+import type { Fleet } from "../fleet/fleet.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
+import type { RolloutPlan } from "../model/progress.ts";
+import { isRollback, type Settings } from "../model/request.ts";
+import { awaitedText } from "../model/secret_text.ts";
+import { distinct, identityOf } from "../model/version_identity.ts";
+import type { Inquiry } from "../secrets/inquiry.ts";
+
+/**
+ * Removes the hosts that wait for a secret from the fleet's targets, as if they were down, and also those that did not
+ * tell which secrets they use.
+ * @throws {Error} if no target remains, or if a target's agent cannot keep secrets apart from versions.
+ */
+export async function planSecrets(
+  leader: LeaderContext,
+  fleet: Fleet,
+  settings: Settings,
+): Promise<Pick<RolloutPlan, "silent" | "warnings" | "withoutSecret" | "secrets">> {
+  const { inquiry, members, facts } = fleet;
+  const { name } = settings;
+  if (inquiry === undefined) return { silent: [], warnings: [] };
+  const takers = members.targets.filter((member) => facts.get(member)!.takesFiles);
+  const secrets = await inquiry.secrets(settings.secrets);
+  const old = takers.filter((member) => inquiry.answers.get(member)?.state === "");
+  if (
+    old.length > 0 &&
+    (secrets.sends.length > 0 || await hasStoredSecret(leader, fleet, inquiry, settings, old))
+  ) {
+    throw new Error(
+      `'${name}' has secrets, and ${listNames(old)} must be upgraded to get them from this agent. ` +
+        "Or use -node to select only hosts that run the same agent version, and run the command on one of them",
+    );
+  }
+  const silent = takers.filter((member) => !inquiry.answers.has(member));
+  const choices = isRollback(settings) ? [] : takers.filter((member) => inquiry.answers.get(member)?.host)
+    .flatMap((member) => secrets.hosts.get(member) ?? []).map((host) => ({ host, ...secrets.choose(host) }));
+  const waiting = choices.filter(({ awaited }) => awaited.length > 0);
+  const names = waiting.map(({ host }) => host.name);
+  const text = awaitedText(
+    name,
+    versionIn(settings),
+    [...new Set(waiting.flatMap(({ awaited }) => awaited))],
+    names,
+  );
+  const areAllWaiting = names.length > 0 && names.length === members.targets.length;
+  if (areAllWaiting && !leader.leases.running.some((lease) => lease.name === name)) {
+    throw new Error(`No target can deploy, because ${text}`);
+  }
+  // Behind another rollout, they may still get their secret in time. If not, the first one fails and says so.
+  const withoutSecret = areAllWaiting ? [] : names;
+  const leftOut = new Set([...silent, ...withoutSecret]);
+  fleet.members = { ...members, targets: members.targets.filter((member) => !leftOut.has(member)) };
+  fleet.withOldSecrets = new Set(
+    choices.filter((each) => secrets.outdatedOn(each.host, each).length > 0).map(({ host }) => host.name),
+  );
+  const changed = isRollback(settings)
+    ? []
+    : settings.secrets?.sends.filter(({ kind }) => kind !== "echo") ?? [];
+  return {
+    silent,
+    warnings: withoutSecret.length === 0 ? [] : [`${listNames(names)} will be left out, because ${text}`],
+    ...withoutSecret.length > 0 && { withoutSecret },
+    ...changed.length > 0 && { secrets: [...new Set(changed.map(({ file }) => file))] },
+  };
+}
+
+/** True if the version to deploy, or one that these hosts have, contains a secret. */
+async function hasStoredSecret(
+  { files: { search } }: LeaderContext,
+  { facts }: Fleet,
+  inquiry: Inquiry,
+  settings: Settings,
+  members: readonly string[],
+): Promise<boolean> {
+  const secrets = inquiry.files;
+  const versions = distinct(
+    [settings, ...members.flatMap((member) => facts.get(member)!.good ?? [])].map(identityOf),
+  );
+  for (const { version, files: id } of versions.filter(({ files }) => files)) {
+    const set = await search.byId({ name: settings.name, version, id }, members[0]!);
+    if (set?.files.some(({ name }) => secrets.has(name))) return true;
+  }
+  return false;
+}

@@ -1,0 +1,115 @@
+/**
+ * Lets a host catch up on a secret that it missed while it was down or cut off, if the event has a retained value. The
+ * host reruns its own version. If it has also missed the retained version, the ordinary catch-up brings the secret.
+ */
+import { Timer } from "../../base/timer_heap.ts";
+import { REPEATED_MAX } from "../file_sets/set_search.ts";
+import type { RunRequest } from "../model/run_request.ts";
+import { isAlone } from "../../peers/roster.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import { begunRuns } from "../records/record.ts";
+import { differingSecrets } from "../secrets/choice.ts";
+import type { Host } from "./host.ts";
+import type { HostState } from "./host_state.ts";
+
+/** A partition that is too short to restart the agent is noticed only by asking a few members again. */
+const CHECK_MS = 120_000;
+const RETRY_MS = 5_000;
+
+export interface SecretsOwner {
+  /** True while a rollout, a run or a catch-up of the event is under way or due. */
+  isBusy(name: string): boolean;
+  rerun(request: RunRequest): Promise<void>;
+  onChecked(): void;
+}
+
+interface Watch {
+  readonly timer: Timer;
+  /**
+   * True at startup, and after hearing of a send late. Otherwise, the host was reachable when a leader sent or undid the
+   * secret, and that rollout decides when the host changes.
+   */
+  isDue: boolean;
+  isChecked: boolean;
+}
+
+export class MissedSecrets {
+  readonly #cluster: Cluster;
+  readonly #host: Host;
+  readonly #state: HostState;
+  readonly #owner: SecretsOwner;
+  readonly #watches = new Map<string, Watch>();
+
+  constructor(cluster: Cluster, host: Host, state: HostState, owner: SecretsOwner) {
+    this.#cluster = cluster;
+    this.#host = host;
+    this.#state = state;
+    this.#owner = owner;
+  }
+
+  /** True until the host has asked for the first time whether the secrets that it uses are current. */
+  isUnchecked(name: string): boolean {
+    return this.#watches.get(name)?.isChecked === false && this.#host.files.secrets.log.has(name);
+  }
+
+  /** @param names the events that have a retained value. Call this whenever they or the handlers change. */
+  review(names: readonly string[]): void {
+    const { clock } = this.#host;
+    // A signature covers the secrets, so each rotation of a signed version is a version too.
+    const watched = names.filter((name) => {
+      const handlers = this.#state.retainedHandlersOf(name);
+      return handlers.some(({ files }) => files) && handlers.every(({ signers }) => signers === undefined);
+    });
+    for (const [name, { timer }] of this.#watches) {
+      if (watched.includes(name)) continue;
+      clock.disarm(timer);
+      this.#watches.delete(name);
+    }
+    for (const name of watched.filter((name) => !this.#watches.has(name))) {
+      const watch: Watch = {
+        timer: new Timer(() => void this.#check(name, watch)),
+        isDue: true,
+        isChecked: false,
+      };
+      this.#watches.set(name, watch);
+      clock.arm(watch.timer, 0);
+    }
+  }
+
+  async #check(name: string, watch: Watch): Promise<void> {
+    const { clock, files, records } = this.#host;
+    const isWatched = () => this.#watches.get(name) === watch;
+    const changes = files.secrets.log.changesOf(name);
+    const hasRun = begunRuns(records.of(name)).length > 0;
+    const choice = hasRun && !this.#owner.isBusy(name)
+      ? await files.presentSecrets(name, watch.isDue ? REPEATED_MAX : 8)
+      : undefined;
+    if (!isWatched()) return;
+    watch.isDue ||= files.secrets.log.changesOf(name) !== changes;
+    const isSettled = choice !== undefined && choice.awaited.length === 0 && !this.#owner.isBusy(name);
+    const { runs } = records.of(name);
+    const last = begunRuns({ runs }).at(-1);
+    // An attempt that failed before its handler started is not repeated.
+    const isOutdated = isSettled && watch.isDue && last?.state === "ok" &&
+      [last, runs.at(-1)!].every(({ secrets = [] }) => differingSecrets({ secrets }, choice).length > 0);
+    const rerun = isOutdated && last.revision && last.payload !== undefined && this.#owner.rerun({
+      trigger: "catch-up",
+      isForSecrets: true,
+      name,
+      payload: last.payload,
+      lTime: "0",
+      revision: last.revision,
+      by: "",
+      from: "",
+      ...last.files ? { files: last.files.id } : { hasNoFiles: true },
+    });
+    watch.isDue &&= hasRun && (!isSettled || isAlone(this.#cluster.roster));
+    if (!watch.isChecked) {
+      watch.isChecked = true;
+      this.#owner.onChecked();
+    }
+    await rerun;
+    const isSoon = watch.isDue && !choice?.awaited.length;
+    if (isWatched()) clock.arm(watch.timer, isSoon ? RETRY_MS : CHECK_MS);
+  }
+}

@@ -1,0 +1,91 @@
+/** Chooses the sends that a rollback undoes. See the table in files.md. */
+import type { RollbackMark } from "../model/release.ts";
+import { isRollbackOutcome } from "../model/release_outcome.ts";
+import { isForAll, selectorKey, type Send } from "../model/sends.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
+import type { Secrets } from "../secrets/choice.ts";
+import { concerning, type DeploymentHistory, releasesOf, undoneBy } from "./history.ts";
+import { outcomesOf } from "./outcomes.ts";
+
+/**
+ * If the last change on the selected hosts was only a secret: its sends, and those that sent the same content just
+ * before, zone by zone. Otherwise empty.
+ * @param isAutomatic true for `-auto-rollback`, which also undoes canaries, but nothing that was complete in itself.
+ */
+export function lastRotation(history: DeploymentHistory, secrets: Secrets, isAutomatic = false): Send[] {
+  const lastRelease = concerning(history, releasesOf(history)).at(-1)?.revision.stamp ?? 0;
+  const sinceStamp = Math.max(lastRelease, lastKeepingStamp(history));
+  const sends = sentToSelected(history, secrets);
+  const rotations = sends.filter(({ kind, requested }) => kind === "rotation" && requested >= sinceStamp);
+  const [last, ...earlier] = Map.groupBy(
+    rotations.sort((a, b) => b.stamp - a.stamp),
+    ({ requested }) => requested,
+  ).values();
+  if (last === undefined) return [];
+  const isComplete = ([first]: readonly Send[]) =>
+    isForAll(first!.to) || selectorKey(first!.to) === selectorKey(last[0]!.to);
+  const end = earlier.findIndex((command) =>
+    contentOf(command) !== contentOf(last) || isAutomatic && isComplete(command)
+  );
+  return withEchoes([...last, ...earlier.slice(0, end < 0 ? undefined : end).flat()], sends);
+}
+
+/** The sends of the releases that a plain rollback takes back. It only finishes a rollback that has kept the secrets. */
+export function sendsOfReleases(history: DeploymentHistory, secrets: Secrets, mark: RollbackMark): Send[] {
+  const stamps = undoneBy(history, mark).map(({ revision }) => revision.stamp);
+  if (stamps.length === 0 || lastKeepingStamp(history) > stamps.at(-1)!) return [];
+  const sends = sentToSelected(history, secrets);
+  // A migrated send has the stamp of its turn, which is a little later than that of its release.
+  const own = sends.filter(({ requested, isMigrated }) =>
+    isMigrated ? requested >= stamps[0]! : stamps.includes(requested)
+  );
+  return withEchoes(own, sends);
+}
+
+/** For a rollback to an ID: every send since that build last worked on the selected hosts, or else on any. */
+export function sendsSince(
+  history: DeploymentHistory,
+  secrets: Secrets,
+  { version, files }: VersionIdentity,
+): Send[] {
+  const stampsOn = (members: Iterable<string>) =>
+    Array.from(members, (member) => secrets.hosts.get(member)?.runs ?? []).flat()
+      .filter((run) => run.isOk && run.version === version && run.files === files).map(({ stamp }) => stamp);
+  const stamps = [stampsOn(history.hosts.keys()), stampsOn(secrets.hosts.keys())].find(({ length }) =>
+    length > 0
+  );
+  const last = stamps?.reduce((a, b) => Math.max(a, b)) ?? Infinity;
+  return sentToSelected(history, secrets).filter(({ requested }) => requested > last);
+}
+
+/** Adds the later sends that only repeated the content. */
+function withEchoes(own: readonly Send[], all: readonly Send[]): Send[] {
+  const last = own.reduce((stamp, send) => Math.max(stamp, send.stamp), 0);
+  const contents = new Set(own.map((send) => contentOf([send])));
+  return [...own, ...all.filter((send) => send.stamp > last && contents.has(contentOf([send])))];
+}
+
+/** The stamp of the last rollback on these hosts that named a version or kept the secrets. */
+function lastKeepingStamp(history: DeploymentHistory): number {
+  return outcomesOf(history)
+    .filter((each) =>
+      isRollbackOutcome(each) && (each.mark.to || each.keepsSecrets) &&
+      history.hosts.keys().some(each.hasSelected)
+    )
+    .reduce((last, { revision }) => Math.max(last, revision.stamp), 0);
+}
+
+function sentToSelected({ selected }: DeploymentHistory, secrets: Secrets): Send[] {
+  if (selected === undefined) return [...secrets.sends];
+  return [
+    ...new Set(
+      [...selected].flatMap((member) => secrets.hosts.get(member) ?? []).flatMap((host) =>
+        secrets.sentTo(host)
+      ),
+    ),
+  ];
+}
+
+function contentOf(sends: readonly Send[]): string {
+  return [...new Set(sends.map(({ file, key }) => `${file}/${key}`))].sort().join();
+}

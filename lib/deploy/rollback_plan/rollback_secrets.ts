@@ -1,0 +1,95 @@
+/** Works out which secrets a rollback changes, and refuses one that may pair a version with the wrong files. */
+import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
+import { listNames } from "../../base/human_text.ts";
+import { versionIn } from "../../retained/entry.ts";
+import type { LeaderContext } from "../fleet/leader_context.ts";
+import {
+  fileFlags,
+  rollbackToCommand,
+  rolloutCommandOrPattern,
+  selectionFlags,
+} from "../model/advised_command.ts";
+import type { Settings } from "../model/request.ts";
+import { UNLISTED_ADVICE } from "../model/secret_text.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
+import { quoted } from "../rollback/history.ts";
+import type { Routes } from "../rollback/routes.ts";
+import { differingSecrets, lastSuccess, type Secrets } from "../secrets/choice.ts";
+import { changedFiles } from "./changed_files.ts";
+import type { RollbackFacts } from "./rollback_facts.ts";
+
+/** For each selected host, the secrets that differ from those of its last run. Hosts without any are omitted. */
+export function changedSecrets(
+  { fleet, history }: RollbackFacts,
+  secrets: Secrets | undefined,
+  { destinations }: Routes,
+): Map<string, string[]> {
+  return new Map(
+    history.hosts.keys().flatMap((member) => {
+      const host = secrets?.hosts.get(member);
+      if (host === undefined) return [];
+      const signed = fleet.facts.get(member)!.needsSignature &&
+        (destinations.get(member) ?? host.runs.at(-1))?.files;
+      const files = secrets!.outdatedOn(host, secrets!.chooseForRollback(host, [], signed || undefined));
+      return files.length === 0 ? [] : [[member, files] as const];
+    }),
+  );
+}
+
+/** The files that a rollback changes as a part of the version, and that may be secrets which no handler lists. */
+export async function unlistedChanges(
+  leader: LeaderContext,
+  { fleet, history }: RollbackFacts,
+  routes: Routes,
+): Promise<string[]> {
+  const { inquiry } = fleet;
+  if (inquiry === undefined || inquiry.hosts.some(({ listed }) => listed)) return [];
+  const secrets = inquiry.files;
+  return (await changedFiles(leader, history, routes.destinations)).filter((file) =>
+    file !== SIGNATURE_FILE && !secrets.has(file)
+  );
+}
+
+/**
+ * Checks a rollback that is to leave the secrets unchanged.
+ * @throws {Error} if it would change several files without a `secrets` key, or pair a signature with other secrets.
+ */
+export async function checkKeptSecrets(
+  leader: LeaderContext,
+  facts: RollbackFacts,
+  secrets: Secrets,
+  settings: Settings,
+  routes: Routes,
+): Promise<void> {
+  const { name, keepFiles } = settings;
+  const byId = ({ version, files }: VersionIdentity) =>
+    rollbackToCommand(name, settings, `${version}@${files}`);
+  const changed = await unlistedChanges(leader, facts, routes);
+  const set = keepFiles && changed.length > 0 &&
+    await leader.files.search.byId({ name, version: routes.main.version, id: routes.main.files }, "");
+  const isCode = (file: string) => file !== SIGNATURE_FILE && !facts.fleet.inquiry!.files.has(file);
+  if (changed.length > 1 || set && set.files.filter((file) => isCode(file.name)).length > 1) {
+    throw new Error(
+      `Going back to ${quoted({ ...routes.main, files: "" })} would change ${
+        listNames(changed)
+      }, which may be a secret. ` +
+        `${UNLISTED_ADVICE}. Or, to restore all its files, run: ${byId(routes.main)}`,
+    );
+  }
+  for (const [member, to] of routes.destinations) {
+    const host = secrets.hosts.get(member);
+    if (!facts.fleet.facts.get(member)!.needsSignature || host === undefined || !lastSuccess(host)) continue;
+    const signedWith = [host, ...secrets.hosts.values()].values()
+      .map(({ runs }) => runs.findLast(({ isOk, files }) => isOk && files === to.files)).find(Boolean);
+    const files = signedWith ? differingSecrets(signedWith, secrets.chooseForRollback(host)) : [];
+    if (files.length === 0) continue;
+    const flags = ["-keep-files", ...selectionFlags(settings), ...fileFlags([SIGNATURE_FILE])];
+    throw new Error(
+      `${quoted({ ...to, files: "" })} was signed with another ${listNames(files)} than ${member} has now. ` +
+        `To keep the present one, sign both, and run \`${
+          rolloutCommandOrPattern(flags, name, versionIn(settings))
+        }\`. ` +
+        `To restore the old one too, run: ${byId(to)}`,
+    );
+  }
+}

@@ -1,0 +1,217 @@
+/** Keeps this member's part of the secrets: stores the sends, answers other members, and knows which copies to keep. */
+import { ENV_FILE } from "../../app_contract/file_names.ts";
+import type { Tags } from "../../checks/check_spec.ts";
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import { fitting } from "../../peers/peer_calls.ts";
+import { isValidName } from "../../retained/entry.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import { FILES_MAX, type FileSet, isFileName } from "../../transfer/file_set.ts";
+import type { SentSet } from "../model/origins.ts";
+import { isRollbackOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
+import {
+  byRank,
+  DROPPED,
+  hashesIn,
+  isByName,
+  type SecretCopy,
+  type SecretRun,
+  type Send,
+  shortHash,
+} from "../model/sends.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import type { MarkedRun } from "../records/marked_runs.ts";
+import type { Records } from "../records/records.ts";
+import {
+  type HostSecrets,
+  LIST_SENDS,
+  RECORD_SENDS,
+  SENDS_BYTES_MAX,
+  type SendsReply,
+  type SendsRequest,
+} from "./calls.ts";
+import { digestOf, Inquiry } from "./inquiry.ts";
+import { migrateRuns, type OldRun } from "./migration.ts";
+import { SendLog } from "./send_log.ts";
+
+/** With the sends, the runs and the copies must fit in one reply. */
+const LIST_BYTES_MAX = 10_000;
+const FILE_NAMES_MAX = 64;
+/** How many combinations of secrets a host keeps, including the present one. */
+const ROTATIONS_KEPT = 4;
+
+/** The stored files, as far as secrets need them. */
+export interface SecretStore {
+  /** False while the sets of earlier runs are being read. */
+  isReady(): boolean;
+  hasWhole(set: FileSet): boolean;
+  /** Undefined if the set's content is no longer known. */
+  keyOf(set: SentSet, file: string): string | undefined;
+  /** The stamp of the retained value, if that has this set. */
+  retainedStamp(name: string, set: FileSet): number | undefined;
+}
+
+export interface LocalSecretsOptions {
+  readonly cluster: Cluster;
+  readonly extras: ExtraFile;
+  readonly records: Records;
+  readonly store: SecretStore;
+  handlersOf(name: string): readonly EventHandler[];
+  /** The tags of all configured health checks. */
+  checkTags(): Tags;
+}
+
+export class LocalSecrets {
+  readonly log: SendLog;
+  readonly #options: LocalSecretsOptions;
+
+  constructor(options: LocalSecretsOptions) {
+    const { cluster: { calls, order }, extras, records } = options;
+    const usedBy = (name: string) =>
+      new Set(records.of(name).runs.flatMap(({ secrets = [] }) => secrets.map(({ send }) => send)));
+    this.#options = options;
+    this.log = new SendLog(extras, usedBy);
+    calls.serve(LIST_SENDS, (request) => this.#list(request));
+    calls.serve(RECORD_SENDS, ({ name, sends }) => {
+      if (!isValidName(name)) return {};
+      for (const { stamp } of sends) order.observeStamp(name, stamp);
+      this.log.add(name, sends);
+      void extras.save();
+      return {};
+    });
+  }
+
+  inquiry(name: string): Inquiry {
+    return new Inquiry(this.#options.cluster, this.log, name);
+  }
+
+  /** The names that this host treats as secrets. */
+  filesOf(name: string): Set<string> {
+    return new Set([ENV_FILE, ...this.listedBy(name) ?? [], ...this.log.of(name).map(({ file }) => file)]);
+  }
+
+  /** Undefined if no handler has the `secrets` key. */
+  listedBy(name: string): string[] | undefined {
+    const lists = this.#options.handlersOf(name).flatMap(({ secrets }) => secrets ? [secrets] : []);
+    return lists.length === 0 ? undefined : [...new Set(lists.flat())];
+  }
+
+  /**
+   * The sets with this host's secrets. Those of the last run and the last success are required. The others let a
+   * rollback return to a kept version, or undo a rotation.
+   */
+  keptSets(name: string, versions: readonly FileSet[]): { required: FileSet[]; spare: FileSet[] } {
+    const runs = this.#options.records.markedRuns(name);
+    const successes = runs.filter(({ state }) => state === "ok");
+    const setsOf = (run: MarkedRun | undefined) =>
+      run?.recorded.secrets?.flatMap(({ set }) => set ?? []) ?? [];
+    const distinct = new Map(
+      successes.map(setsOf).toReversed().map((sets) => [`${sets.map(({ digest }) => digest)}`, sets]),
+    );
+    const ofVersions = versions.map(({ id }) => successes.findLast(({ files }) => files === id));
+    return {
+      required: [runs.at(-1), successes.at(-1)].flatMap(setsOf),
+      spare: [...[...distinct.values()].slice(0, ROTATIONS_KEPT).flat(), ...ofVersions.flatMap(setsOf)],
+    };
+  }
+
+  /**
+   * Turns the secrets in this host's stored sets into sends. Does nothing for the runs that already have them.
+   * @param more the names that other hosts treat as secrets.
+   */
+  migrate(name: string, more: readonly string[] = []): void {
+    const { records, store, cluster } = this.#options;
+    if (!store.isReady() || !records.of(name).runs.some(({ files }) => files)) return;
+    for (const file of new Set([...this.filesOf(name), ...more])) {
+      const runs = records.markedRuns(name).filter(({ recorded: { files, secrets } }) =>
+        files && !secrets?.some((use) => use.file === file)
+      );
+      if (!runs.some(({ recorded }) => hasFile(recorded.files!, file))) continue;
+      const self = cluster.roster.localMember().name;
+      const { sends, uses } = migrateRuns(self, file, runs.map((run) => this.#oldRun(name, run, file)));
+      this.log.add(name, sends);
+      runs.forEach(({ recorded }, index) =>
+        records.put(records.of(name), { ...recorded, secrets: [...recorded.secrets ?? [], uses[index]!] })
+      );
+    }
+  }
+
+  #oldRun(name: string, { recorded, revision, intent, state, by, from }: MarkedRun, file: string): OldRun {
+    const { records, store } = this.#options;
+    const set = recorded.files!;
+    const stamp = revision?.stamp ?? 0;
+    const rollback = records.releases.of(name).outcomes.findLast((outcome) =>
+      intent === "rollback" && isRollbackOutcome(outcome) && revisionOfOutcome(outcome).stamp <= stamp
+    );
+    return {
+      set,
+      key: hasFile(set, file) ? store.keyOf(set, file) ?? `unknown-${set.id}` : DROPPED,
+      stamp,
+      currentStamp: recorded.currentAt?.stamp ?? stamp,
+      isOk: state === "ok",
+      retainedStamp: store.retainedStamp(name, set),
+      rolledBack: rollback && { ...rollback.hosts && { nodes: rollback.hosts } },
+      sender: { by, from, atMs: recorded.atMs },
+    };
+  }
+
+  /** Answers {@linkcode LIST_SENDS}. */
+  #list({ name, about, files, digest, offset }: SendsRequest): SendsReply {
+    const { cluster, store, handlersOf } = this.#options;
+    if (!store.isReady()) return { state: "starting", sends: [], isCut: false };
+    this.migrate(name, files.filter(isFileName).slice(0, FILES_MAX));
+    const all = this.log.of(name).sort(byRank);
+    const asked = new Set([cluster.roster.localMember().name, ...about].map(shortHash));
+    const hasGroups = digestOf(all) === digest;
+    // One send to another host shows that the event has this secret, even if nobody sent it to the asked ones.
+    const samples = new Map(all.filter(isStandingByName).map((send) => [send.file, send]));
+    const wanted = all.filter((send) =>
+      isByName(send.to)
+        ? samples.get(send.file) === send || hashesIn(send.to).some((hash) => asked.has(hash))
+        : !hasGroups
+    ).slice(Math.max(0, offset));
+    const sends = fitting(wanted, SENDS_BYTES_MAX);
+    const isHost = offset === 0 && handlersOf(name).some(({ files }) => files);
+    return {
+      state: "ready",
+      ...isHost && { host: this.#describe(name) },
+      sends,
+      isCut: sends.length < wanted.length,
+    };
+  }
+
+  #describe(name: string): HostSecrets {
+    const { cluster, records, store, checkTags } = this.#options;
+    const marked = records.markedRuns(name).toReversed();
+    const runs = marked.map(({ version = "", files = "", revision, state, recorded }): SecretRun => ({
+      version,
+      files,
+      stamp: revision?.stamp ?? 0,
+      isOk: state === "ok",
+      secrets: recorded.secrets?.map(({ file, key, send }) => ({ file, key, send })) ?? [],
+    }));
+    const copies = marked.flatMap(({ recorded }) => recorded.secrets ?? [])
+      .flatMap(({ file, key, set }): SecretCopy | [] => set && store.hasWhole(set) ? { file, key, set } : []);
+    const names = marked.flatMap(({ recorded }) => recorded.files?.files.map((file) => file.name) ?? []);
+    const listed = this.listedBy(name);
+    return {
+      tags: Object.fromEntries([...cluster.roster.localMember().tags, ...checkTags()]),
+      ...listed && { listed },
+      fileNames: [...new Set(names)].slice(0, FILE_NAMES_MAX),
+      runs: fitting(firstOfEach(runs, (run) => JSON.stringify({ ...run, stamp: 0 })), LIST_BYTES_MAX)
+        .reverse(),
+      copies: fitting(firstOfEach(copies, ({ file, key }) => `${file}/${key}`), LIST_BYTES_MAX),
+    };
+  }
+}
+
+function hasFile({ files }: FileSet, file: string): boolean {
+  return files.some(({ name }) => name === file);
+}
+
+function isStandingByName({ to, key, undone }: Send): boolean {
+  return isByName(to) && key !== DROPPED && undone.length === 0;
+}
+
+function firstOfEach<T>(items: readonly T[], keyOf: (item: T) => string): T[] {
+  return Array.from(Map.groupBy(items, keyOf).values(), ([first]) => first!);
+}

@@ -1,0 +1,90 @@
+/** Decides what a rollout adds to the list of sends, and refuses one that would give a host the wrong secret. Pure. */
+import { ENV_FILE } from "../../app_contract/file_names.ts";
+import { byRank, DROPPED, isByName, selectorKey, type Send, withId } from "../model/sends.ts";
+import { keyIn, lastSuccess, type Recipient, Secrets, selects } from "./choice.ts";
+
+/** A send whose `kind` is not decided yet. */
+export type Draft = Omit<Send, "id" | "kind" | "isOk">;
+
+/** A repeat adds nothing, if every selected host's copy already has that content and selector. */
+export function isRepeat(secrets: Secrets, { file, key, to }: Draft): boolean {
+  return selectedBy(secrets, to).every((host) => {
+    const send = secrets.sendOf(host, file);
+    return send?.isOk && send.key === key && selectorKey(send.to) === selectorKey(to);
+  });
+}
+
+/** @param changesVersion true if the rollout gives another version to a host that has one. */
+export function sendsOf(secrets: Secrets, drafts: readonly Draft[], changesVersion: boolean): Send[] {
+  const changesSecret = drafts.some(({ file, key, to }) =>
+    selectedBy(secrets, to).some((host) => (secrets.sendOf(host, file)?.key ?? DROPPED) !== key)
+  );
+  const kind = changesVersion ? "release" : changesSecret ? "rotation" : "echo";
+  return drafts.map((draft) => withId({ ...draft, kind, isOk: false }));
+}
+
+/**
+ * Refusal A: one secret for hosts that use different ones, even if they are down. A canary that got the new content by
+ * `-node` doesn't count.
+ * @returns the hosts by the copy that they use. There is a conflict if there is more than one group.
+ */
+export function groupsOf(secrets: Secrets, { file, key, to }: Draft): string[][] {
+  const copies = selectedBy(secrets, to).map((host) => ({ host, send: secrets.confirmedSendOf(host, file) }))
+    .filter(({ host, send }) =>
+      send ? send.key !== key || !isByName(send.to) || send.isMigrated : lastSuccess(host)
+    );
+  const groups = Map.groupBy(copies, ({ send }) => send?.key ?? DROPPED).values();
+  return Array.from(groups, (same) => same.map(({ host }) => host.name));
+}
+
+/**
+ * Refusal B: a promotion, if the version came with a new secret, and a target has an older one or none.
+ * @param movers the targets that have worked with another payload.
+ * @returns those that lack the secret.
+ */
+export function lackingSecret(
+  secrets: Secrets,
+  file: string,
+  payload: string,
+  movers: readonly Recipient[],
+): string[] {
+  const came = secrets.sends.filter((send) =>
+    send.file === file && send.cameWith === payload && send.undone.length === 0
+  );
+  const keys = new Set(came.map(({ key }) => key));
+  return movers.filter((host) => {
+    const send = secrets.sendOf(host, file);
+    return came.length > 0 && !keys.has(send?.key ?? DROPPED) && !(send && byRank(send, came[0]!) > 0);
+  }).map(({ name }) => name);
+}
+
+/**
+ * For `serf app env`: the sends that give hosts the `.env` that the editing host has, and those hosts.
+ * @returns undefined if that host has missed a newer copy.
+ */
+export function sharedWith(
+  secrets: Secrets,
+  editor: Recipient,
+): { sends: Send[]; hosts: string[]; isUnfinished: boolean } | undefined {
+  const last = editor.runs.at(-1);
+  // If the rollout of the editor's copy failed or was stopped, an edit is also for the hosts that it didn't reach.
+  const attempted = secrets.sends.filter(({ id }) =>
+    last?.secrets.some(({ file, send }) => file === ENV_FILE && send === id) &&
+    (secrets.sendOf(editor, ENV_FILE)?.id ?? id) === id
+  );
+  const assumed = new Secrets(secrets.sends, [...secrets.hosts.values()], { sends: attempted, uploaded: [] });
+  const sendOf = (host: Recipient) => assumed.sendOf(host, ENV_FILE);
+  const key = keyIn(last, ENV_FILE);
+  const own = sendOf(editor);
+  if ((own?.key ?? DROPPED) !== key) return undefined;
+  const hosts = [...secrets.hosts.values()].filter((host) => (sendOf(host)?.key ?? DROPPED) === key);
+  return {
+    sends: [...new Set(hosts.flatMap((host) => sendOf(host) ?? []))],
+    hosts: hosts.map(({ name }) => name),
+    isUnfinished: own?.isOk === false && lastSuccess(editor) !== undefined,
+  };
+}
+
+function selectedBy({ hosts }: Secrets, to: Send["to"]): Recipient[] {
+  return [...hosts.values()].filter((host) => selects(to, host));
+}
