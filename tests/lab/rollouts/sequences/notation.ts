@@ -25,8 +25,8 @@
  * | `D` | no `-retain` flag. A rollout with neither `R` nor `D` has `-retain=false` |
  * | `@a,b`, `max=1` | `-node`, `-max-failures` |
  * | `tag=v1` | `-tag 'version=^v1$'`. Each handler of the sequence then begins by setting that tag |
- * | `app=2`, `env=e2` | `-file=app` and `-file=env` with this content: the code and the secret |
- * | `drop=env` | `-drop=env` |
+ * | `app=2`, `env=e2` | `-file=app` and `-file=.env` with this content: the code and the secret |
+ * | `drop=env` | `-drop=.env` |
  * | `x22` | so many times |
  * | `fail=a` | the command's first run on `a` fails, and the check of `a` fails until a run succeeds |
  * | `die=a` | `a` dies after it has begun the version |

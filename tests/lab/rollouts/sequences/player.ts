@@ -194,7 +194,7 @@ export class Player {
     if (kind !== "rollout" || !takesFiles(this.#steps)) return [];
     const hasNone = !namesFiles(this.#steps) && !flags.includes("-keep-files");
     const filler = hasNone ? payload!.padEnd(upto === "0" ? SLOW_FILE.bytes : 0) : undefined;
-    return Object.entries({ app, env, filler }).flatMap(([name, content]) => {
+    return Object.entries({ app, ".env": env, filler }).flatMap(([name, content]) => {
       if (content === undefined) return [];
       const path = `${this.acts.length}/${name}`;
       this.#leader.largeFiles.inputs.set(path, new TextEncoder().encode(content));
@@ -275,7 +275,7 @@ function wordsOf(
     ...flags,
     ...kind === "rollout" && !flags.includes("-retain") && !retainsByDefault ? ["-retain=false"] : [],
     ...nodes.map((node) => `-node=${node}`),
-    ...drop === undefined ? [] : [`-drop=${drop}`],
+    ...drop === undefined ? [] : [`-drop=${drop === "env" ? ".env" : drop}`],
     ...max === undefined ? [] : [`-max-failures=${max}`],
     ...tag === undefined ? [] : [`-tag=version=^${tag}$`],
   ];
@@ -290,7 +290,7 @@ function runOf(run: HostRun): Run {
 }
 
 function versionOf({ payload, files }: HostRun): Version {
-  const [app, env] = ["app", "env"].map((name) => files?.get(name)).map((bytes) =>
+  const [app, env] = ["app", ".env"].map((name) => files?.get(name)).map((bytes) =>
     bytes && new TextDecoder().decode(bytes)
   );
   const text = (app ?? env) === undefined ? payload : `${payload}(${app ?? ""},${env ?? ""})`;
