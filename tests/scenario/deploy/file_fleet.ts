@@ -59,16 +59,10 @@ export async function planWith(
     const content = contentOf(letter);
     await upload.announce([{ name: "app", bytes: content.length }]);
     await upload.append("app", content);
-    const files = await fleet.until(upload.finish("deploy", payload));
-    const rollout = await fleet.plan(leader, payload, {
-      observe: "0s",
-      files,
-      namedFiles: ["app"],
-      ...options,
-    });
+    const rollout = await fleet.plan(leader, payload, { observe: "0s", ...options }, upload);
     const closeAtEnd = () => rollout.isOver || options.dryRun ? upload.close() : leader.after(50, closeAtEnd);
     closeAtEnd();
-    return Object.assign(rollout, { files });
+    return Object.assign(rollout, { files: rollout.view().files });
   } catch (error) {
     upload.close();
     throw error;

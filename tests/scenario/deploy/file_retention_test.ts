@@ -55,7 +55,7 @@ Deno.test("files: a dry run deletes nothing, and reports whether the rollout wou
   disk.capacityBytes = RESERVE_BYTES + 1.9 * SET_BYTES;
   const upload = host.agent.deployments.files.upload("other", true);
   await upload.append("app", new Uint8Array(10 * PIECE_BYTES));
-  await fleet.until(upload.finish("other", "v3"));
+  await fleet.until(upload.makeVersion("other", "v3", ["app"]));
   upload.close();
   await fleet.pass(1_000);
   equal(keptBy(host), "AB");
@@ -80,7 +80,7 @@ Deno.test("files: a leader keeps its old sets if a file from a pipe turns out no
     for (let piece = 0; piece < 20; piece++) {
       await upload.append("app", new Uint8Array(PIECE_BYTES).fill(piece));
     }
-    await upload.finish("deploy", "v3");
+    await upload.makeVersion("deploy", "v3", ["app"]);
   };
   await rejects(fleet.until(pipe()), /the files need/);
   upload.close();

@@ -255,7 +255,7 @@ export class Fleet {
     return await work;
   }
 
-  plan({ agent }: FleetHost, payload: string, options: Partial<RolloutRequest> = {}): Promise<Rollout> {
+  plan({ agent }: FleetHost, payload: string, options: Partial<RolloutRequest> = {}, upload?): Promise<Rollout> {
     const defaults = {
       filterNodes: [],
       filterTags: new Map(),
@@ -264,7 +264,7 @@ export class Fleet {
       retain: false,
     };
     return this.until(
-      agent.deployments.plan({ ...defaults, name: "deploy", payload: bytesOf(payload), ...options }),
+      agent.deployments.plan({ ...defaults, name: "deploy", payload: bytesOf(payload), ...options }, upload),
     );
   }
 

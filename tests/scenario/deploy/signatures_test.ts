@@ -54,20 +54,15 @@ async function uploadFiles(fleet, payload) {
   const upload = leader.agent.deployments.files.upload("deploy");
   await upload.announce(contents.map(([name, text]) => ({ name, bytes: text.length })));
   for (const [name, text] of contents) await upload.append(name, bytesOf(text));
-  return { upload, files: await fleet.until(upload.finish("deploy", payload)) };
+  return upload;
 }
 
 async function send(fleet, payload, node, options = {}) {
   const [leader] = fleet.hosts;
-  const { upload, files } = await uploadFiles(fleet, payload);
+  const upload = await uploadFiles(fleet, payload);
   const filterNodes = node === undefined ? [] : [node];
-  const [result] = await fleet.rollOut(leader, payload, {
-    observe: "0s",
-    files,
-    namedFiles: upload.names,
-    filterNodes,
-    ...options,
-  });
+  const rollout = await fleet.plan(leader, payload, { observe: "0s", filterNodes, ...options }, upload);
+  const [result] = await fleet.finish(rollout);
   upload.close();
   return result;
 }
@@ -396,8 +391,8 @@ Deno.test("A signed rollback marks the release while its first host is still dep
 Deno.test("-auto-rollback warns if a host that requires signatures would return to an unsigned version", async () => {
   const fleet = await startAfterUnsigned("h1");
   const warningsFor = async (...filterNodes) => {
-    const { upload, files } = await uploadFiles(fleet, "v3");
-    const { plan } = await fleet.plan(fleet.hosts[0], "v3", { files, filterNodes, autoRollback: true });
+    const upload = await uploadFiles(fleet, "v3");
+    const { plan } = await fleet.plan(fleet.hosts[0], "v3", { filterNodes, autoRollback: true }, upload);
     upload.close();
     return plan.warnings.join();
   };
