@@ -341,8 +341,8 @@ export class Host implements Computer {
 
   #writeConfig(): void {
     const others = this.#stage.addresses.filter((ip) => ip !== this.ip);
-    // Encryption would slow the simulation down. The last release needs no option for that, and rejects it.
-    const options = { ...!this.oldExecutable && { allow_unencrypted_files: true }, ...this.spec.options };
+    // Encryption would slow the simulation down.
+    const options = { allow_unencrypted_files: true, ...this.spec.options };
     this.texts.set(CONFIG_PATH, configOf({ ...this.spec, options }, this.ip, others));
   }
 
