@@ -301,7 +301,7 @@ export class Deployments implements RunAdmitter {
   #onRecord(record: NameRecord): void {
     const backup = backupOf(record);
     if (backup !== undefined) this.#options.handlers.backups?.append(backup);
-    if (record.runs.some(({ files }) => files)) this.files.sets?.saveMarker();
+    if (record.runs.some(({ files, secrets }) => files || secrets)) this.files.sets?.saveMarker();
     this.#cluster.order.observeStamp(record.name, newestRevision(record)?.stamp);
   }
 

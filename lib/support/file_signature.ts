@@ -12,13 +12,14 @@ export const FOREIGN_FILE_ADVICE = "Rename that file or change snapshot_path, an
 
 /**
  * True if the content begins with `signature`, or is what a crash left of such a file: it may end early, or have zeros
- * in place of its bytes.
+ * in place of its bytes. One damaged byte doesn't make a file foreign either.
  * @param signature ASCII text.
  */
 export function hasSignature(content: Uint8Array, signature: string): boolean {
-  return content.subarray(0, signature.length).every((byte, at) =>
-    byte === 0 || byte === signature.charCodeAt(at)
+  const wrong = content.subarray(0, signature.length).filter((byte, at) =>
+    byte !== 0 && byte !== signature.charCodeAt(at)
   );
+  return wrong.length <= (content.length > signature.length ? 1 : 0);
 }
 
 /**

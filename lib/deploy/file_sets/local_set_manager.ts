@@ -91,7 +91,7 @@ export class LocalSetManager {
     const { clock, calls } = cluster;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
     const open = (kept: () => KeptSets) =>
-      openSets(support, { ...options, users: this.copyUsers }, findHolders, kept);
+      openSets(support, { ...options, log: this.secrets.log, users: this.copyUsers }, findHolders, kept);
     this.#options = options;
     this.search = new SetSearch(cluster);
     this.copyUsers = new CopyUsers(support.platform, extras);

@@ -8,6 +8,7 @@ import type { SharedPort } from "../../transfer/shared_port.ts";
 import type { GossipTransport, Platform } from "../../platform/platform.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { Records } from "../records/records.ts";
+import type { SendLog } from "../secrets/send_log.ts";
 import type { CopyUsers, UsersPlatform } from "./copy_users.ts";
 import { backupOfSets, restoreSets } from "./run_sets_backup.ts";
 
@@ -33,6 +34,7 @@ interface StoreOwner {
   readonly serf: Serf;
   readonly logger: Logger;
   readonly records: Records;
+  readonly log: SendLog;
   readonly users: CopyUsers;
 }
 
@@ -42,7 +44,7 @@ interface StoreOwner {
  */
 export async function openSets(
   support: FileSupport,
-  { serf, logger, records, users }: StoreOwner,
+  { serf, logger, records, log, users }: StoreOwner,
   findHolders: (set: FileSet) => Promise<readonly string[]>,
   kept: () => KeptSets,
 ): Promise<FileSets> {
@@ -57,7 +59,7 @@ export async function openSets(
     return member !== undefined && isCallable(member) ? member.address : undefined;
   };
   const disk = ports.openDisk(directory);
-  restoreSets(records, await disk.readMarker());
+  restoreSets(records, log, await disk.readMarker());
   return await FileSets.open({
     transport,
     port,
@@ -73,7 +75,7 @@ export async function openSets(
     keyring: serf.memberlist.keyring,
     self,
     addressOf,
-    marker: () => backupOfSets(records),
+    marker: () => backupOfSets(records, log),
     untilUnused: (copy) => users.untilUnused(copy),
   }, kept());
 }

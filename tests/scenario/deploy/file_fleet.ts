@@ -60,9 +60,10 @@ export async function planWith(
     await upload.announce([{ name: "app", bytes: content.length }]);
     await upload.append("app", content);
     const rollout = await fleet.plan(leader, payload, { observe: "0s", ...options }, upload);
+    const { id: files } = await fleet.until(upload.makeVersion("deploy", payload, ["app"]));
     const closeAtEnd = () => rollout.isOver || options.dryRun ? upload.close() : leader.after(50, closeAtEnd);
     closeAtEnd();
-    return Object.assign(rollout, { files: rollout.view().files });
+    return Object.assign(rollout, { files });
   } catch (error) {
     upload.close();
     throw error;

@@ -255,13 +255,19 @@ export class Fleet {
     return await work;
   }
 
-  plan({ agent }: FleetHost, payload: string, options: Partial<RolloutRequest> = {}, upload?): Promise<Rollout> {
+  plan(
+    { agent }: FleetHost,
+    payload: string,
+    options: Partial<RolloutRequest> = {},
+    upload?,
+  ): Promise<Rollout> {
     const defaults = {
       filterNodes: [],
       filterTags: new Map(),
       maxFailures: "0",
       checkTimeout: 10_000,
       retain: false,
+      namedFiles: upload?.names,
     };
     return this.until(
       agent.deployments.plan({ ...defaults, name: "deploy", payload: bytesOf(payload), ...options }, upload),

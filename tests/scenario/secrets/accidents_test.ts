@@ -1,0 +1,24 @@
+/** Hosts keep their secrets through restarts, lost files and partitions. */
+import { Site, stepsOf } from "../../lab/rollouts/secrets/site.ts";
+import { equal } from "../../support/assert.ts";
+import { endOf } from "./ends.ts";
+
+async function play(site: Site, sequence: string, end: string) {
+  for (const step of stepsOf(sequence)) await site.step(step);
+  equal(endOf(site), end, `${endOf(site)}\n${site.transcript}`);
+}
+
+Deno.test("an application's only host keeps its secrets after all members lose SNAPSHOT.extra", async () => {
+  const site = await Site.play("hosts p1; v1 R app=a1 env=E1; v1 env=E2");
+  for (const host of site.world.hosts) host.loseFile("/s.extra");
+  site.world.host("lb").start();
+  await play(site, "up p1; v2 app=a2", "p1=v2[a2+E2] exit 0");
+  await play(site, "rb; v1 env=E3; rb", "p1=v1[a1+E2] exit 0");
+});
+
+Deno.test("each group keeps its secret after a power cut of the whole cluster", async () => {
+  const site = await Site.play("hosts p1 s1; v1 R app=a1 env=P1; v1 env=S1 @S; v1 env=P2 @P");
+  for (const host of site.world.hosts) host.cutPower();
+  site.world.host("lb").start();
+  await play(site, "up p1 s1; v2 app=a2", "p1=v2[a2+P2] s1=v2[a2+S1] exit 0");
+});
