@@ -23,14 +23,14 @@ export function namesVersion({ named, dropped }: Command): boolean {
 
 /** The user's command, with some settings changed. */
 export function commandWith(
-  { settings, history }: Pick<Command, "settings" | "history">,
+  { settings, history }: Pick<Command, "settings"> & Partial<Command>,
   changes: Omit<Partial<Settings>, "payload"> & { readonly payload?: string | undefined },
 ): string {
   const changed = { ...settings, ...changes };
   const { name, payload, retain, retainsByDefault, namedFiles, dropped = [] } = changed;
   const flags = Object.entries({
     "-retain": retain,
-    "-retain=false": !retain && !retainsByDefault && history.value !== undefined,
+    "-retain=false": !retain && !retainsByDefault && history?.value !== undefined,
     "-auto-rollback": changed.autoRollback,
     "-skip-current": changed.skipCurrent,
     "-keep-files": changed.keepFiles,

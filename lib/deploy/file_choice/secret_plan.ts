@@ -5,9 +5,10 @@ import type { Fleet } from "../fleet/fleet.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import { isRollback, type Settings } from "../model/request.ts";
-import { awaitedText } from "../model/secret_text.ts";
+import { awaitedText, sendingCommand } from "../model/secret_text.ts";
 import { distinct, identityOf } from "../model/version_identity.ts";
 import type { Inquiry } from "../secrets/inquiry.ts";
+import { commandWith } from "./command.ts";
 
 /**
  * Removes the hosts that wait for a secret from the fleet's targets, as if they were down, and also those that did not
@@ -39,15 +40,11 @@ export async function planSecrets(
     .flatMap((member) => secrets.hosts.get(member) ?? []).map((host) => ({ host, ...secrets.choose(host) }));
   const waiting = choices.filter(({ awaited }) => awaited.length > 0);
   const names = waiting.map(({ host }) => host.name);
-  const text = awaitedText(
-    name,
-    versionIn(settings),
-    [...new Set(waiting.flatMap(({ awaited }) => awaited))],
-    names,
-  );
+  const files = [...new Set(waiting.flatMap(({ awaited }) => awaited))];
   const areAllWaiting = names.length > 0 && names.length === members.targets.length;
   if (areAllWaiting && !leader.leases.running.some((lease) => lease.name === name)) {
-    throw new Error(`No target can deploy, because ${text}`);
+    const command = commandWith({ settings }, { namedFiles: [...settings.namedFiles, ...files] });
+    throw new Error(`No target can deploy, because ${awaitedText(files, listNames(names), command)}`);
   }
   // Behind another rollout, they may still get their secret in time. If not, the first one fails and says so.
   const withoutSecret = areAllWaiting ? [] : names;
@@ -61,7 +58,11 @@ export async function planSecrets(
     : settings.secrets?.sends.filter(({ kind }) => kind !== "echo") ?? [];
   return {
     silent,
-    warnings: withoutSecret.length === 0 ? [] : [`${listNames(names)} will be left out, because ${text}`],
+    warnings: withoutSecret.length === 0 ? [] : [
+      `${listNames(names)} will be left out, because ${
+        awaitedText(files, listNames(names), sendingCommand(name, versionIn(settings), files, names))
+      }`,
+    ],
     ...withoutSecret.length > 0 && { withoutSecret },
     ...changed.length > 0 && { secrets: [...new Set(changed.map(({ file }) => file))] },
   };

@@ -6,7 +6,7 @@ import { rolloutCommandOrPattern, selectionFlags } from "../model/advised_comman
 import type { SentSet } from "../model/origins.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { versionText } from "../model/run_text.ts";
-import { awaitedText, UNLISTED_ADVICE } from "../model/secret_text.ts";
+import { awaitedText, sendingCommand, UNLISTED_ADVICE } from "../model/secret_text.ts";
 import { DROPPED } from "../model/sends.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
@@ -81,7 +81,9 @@ export async function admit(local: AdmissionHost, request: RunRequest): Promise<
     checkUnlisted(local, request, set, inquiry.files);
   }
   if (awaited.length > 0) {
-    throw new Error(awaitedText(name, versionIn(request), awaited, [self], "this host"));
+    throw new Error(
+      awaitedText(awaited, "this host", sendingCommand(name, versionIn(request), awaited, [self])),
+    );
   }
   // A rollout's own sends may not have reached this host any other way.
   local.secrets.log.add(

@@ -10,17 +10,19 @@ export const UNLISTED_ADVICE =
 /** At most this many hosts are named in a suggested command. */
 const NAMED_MAX = 16;
 
-/** @param who how to refer to the members. */
-export function awaitedText(
+/** The command that sends secrets to the members that wait for them. */
+export function sendingCommand(
   name: string,
   version: Version,
   files: readonly string[],
   members: readonly string[],
-  who: string = listNames(members),
 ): string {
   const nodes = selectionFlags({ filterNodes: members.slice(0, NAMED_MAX), filterTags: {} });
-  const command = rolloutCommandOrPattern([...nodes, ...fileFlags(files)], name, version);
+  return rolloutCommandOrPattern([...nodes, ...fileFlags(files)], name, version);
+}
+
+export function awaitedText(files: readonly string[], who: string, command: string): string {
   const drop = fileFlags(files, []).join(" ");
   return `no live host has a copy of ${listNames(files)} that was sent to ${who}. ` +
-    `To send one, run \`${command}\`. If none is needed there, use ${drop} instead of -file`;
+    `To send one, run \`${command}\`. If none is needed there, use ${drop} instead`;
 }

@@ -3,8 +3,8 @@
  * it.
  */
 import { listNames } from "../../base/human_text.ts";
-import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
-import { type DeploymentHistory, quoted } from "./history.ts";
+import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import { type DeploymentHistory, lastRunOf, quoted, sameBuildTest } from "./history.ts";
 import { type LeftOut, leftOutHosts, unselectedDownHosts } from "./left_out.ts";
 import type { Routes } from "./routes.ts";
 
@@ -40,12 +40,14 @@ const NONE: Retention = { retains: false, offered: [] };
 
 export function decideRetention(history: DeploymentHistory, routes: Routes, fleet: FleetState): Retention {
   if (!isDue(history, routes, fleet)) return NONE;
-  if (!routes.isAgreed || !isCompatible(routes.main, fleet.main)) {
+  const isSameBuild = sameBuildTest(history);
+  if (!routes.isAgreed || !isCompatible(routes.main, fleet.main) && !isSameBuild(routes.main, fleet.main)) {
     const warning = "nothing will be retained, because the hosts are rolling back to different versions";
     return routes.value === "taken-back" ? { ...NONE, warning } : NONE;
   }
-  const lacking = [...history.hosts].filter(([member, { hasRetained }]) =>
-    hasRetained && !routes.destinations.has(member) && !fleet.current.has(member)
+  const lacking = [...history.hosts].filter(([member, host]) =>
+    host.hasRetained && !routes.destinations.has(member) && !fleet.current.has(member) &&
+    !(host.isCurrent && isSameBuild(identityOf(lastRunOf(host) ?? {}), fleet.main))
   );
   const offered = lacking.filter(([, { wasSkipped }]) => wasSkipped).map(([member]) => member);
   // A failing host is not serving any traffic, so it can safely catch up immediately.

@@ -37,6 +37,8 @@ export type ChosenSecret = SecretUse & { readonly holder: string };
 export interface Choice {
   readonly secrets: readonly ChosenSecret[];
   readonly awaited: readonly string[];
+  /** True if the host would wait, but for a rollback. */
+  readonly isLastResort?: boolean;
 }
 
 export function selects(to: Selector, { name, groups }: Pick<Recipient, "name" | "groups">): boolean {
@@ -138,10 +140,12 @@ export class Secrets {
    */
   chooseForRollback(host: Recipient, expected: readonly string[] = [], signed?: string): Choice {
     const choice = this.choose(host, expected);
-    const run = host.runs.findLast(({ isOk, files }) => isOk && files === signed) ??
-      (choice.awaited.length > 0 ? lastSuccess(host) : undefined);
+    const signedWith = host.runs.findLast(({ isOk, files }) => isOk && files === signed);
+    const run = signedWith ?? (choice.awaited.length > 0 ? lastSuccess(host) : undefined);
     const secrets = run?.secrets.map((use) => ({ ...use, ...copyIn(host.copies, use), holder: "" }));
-    return secrets?.every(({ key, set }) => key === DROPPED || set) ? { secrets, awaited: [] } : choice;
+    return secrets?.every(({ key, set }) => key === DROPPED || set)
+      ? { secrets, awaited: [], isLastResort: run !== signedWith }
+      : choice;
   }
 
   /** The secrets that a run would change on a host that has run before. */

@@ -46,6 +46,7 @@ export async function chooseSecrets(
     );
     const isInformed = command !== undefined ||
       inquiry.hosts.filter(({ runs }) => runs.length > 0).length >= WITNESSES;
-    if (end >= peers.length || isInformed && choice.awaited.length === 0) return { ...choice, inquiry };
+    const isComplete = choice.awaited.length === 0 && !choice.isLastResort;
+    if (end >= peers.length || isInformed && isComplete) return { ...choice, inquiry };
   }
 }
