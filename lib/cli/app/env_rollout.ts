@@ -122,7 +122,7 @@ async function sentEnvFile(
 ): Promise<{ bytes: Uint8Array; isUnfinished?: boolean | undefined }> {
   const request = { ...base, dryRun: true };
   const preview = async () =>
-    (await orFail("Error planning 'serf rollout -keep-files'", client.ask("rollout", request))).kept;
+    (await orFail("Error planning the change", client.ask("rollout", request))).kept;
   const kept = await preview();
   if (app.needsSignature || kept?.names.includes(SIGNATURE_FILE)) {
     throw new CommandFailure(

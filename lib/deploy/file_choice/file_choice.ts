@@ -191,10 +191,20 @@ export class FileChoice {
       files !== expected?.files && (build === undefined || build !== expected?.build)
     );
     if (expected !== undefined && others.length === 0) return;
-    const where = listNames(others.map(({ member }) => member)) || "any target";
+    const groups = Map.groupBy(runs, (run) => quoted(identityOf(run)));
+    const versions = Array.from(
+      groups,
+      ([label, same]) => `${label} on ${listNames(same.map(({ member }) => member))}`,
+    );
     throw new Error(
-      `${quoted(identityOf({ version, files: this.#keepFrom }))} is not the current version on ${where}. ` +
-        "Check 'serf deployed', then try again",
+      expected === undefined
+        ? `${
+          quoted({ version, files: this.#keepFrom })
+        } is no longer the current version. Check 'serf deployed', then try again`
+        : `The hosts have different versions: ${
+          versions.slice(0, 4).join("; ")
+        }. Finish or roll back the last rollout, ` +
+          `or send the edited file to each version's hosts with 'serf rollout -file=${ENV_FILE}' and -node`,
     );
   }
 

@@ -68,10 +68,8 @@ export function sharedWith(
 ): { sends: Send[]; hosts: string[]; isUnfinished: boolean } | undefined {
   const last = editor.runs.at(-1);
   // If the rollout of the editor's copy failed or was stopped, an edit is also for the hosts that it didn't reach.
-  const attempted = secrets.sends.filter(({ id }) =>
-    last?.secrets.some(({ file, send }) => file === ENV_FILE && send === id) &&
-    (secrets.sendOf(editor, ENV_FILE)?.id ?? id) === id
-  );
+  const used = last?.secrets.find(({ file }) => file === ENV_FILE)?.send;
+  const attempted = secrets.sends.filter(({ id }) => id === used);
   const assumed = new Secrets(secrets.sends, [...secrets.hosts.values()], { sends: attempted, uploaded: [] });
   const sendOf = (host: Recipient) => assumed.sendOf(host, ENV_FILE);
   const key = keyIn(last, ENV_FILE);
@@ -81,7 +79,7 @@ export function sharedWith(
   return {
     sends: [...new Set(hosts.flatMap((host) => sendOf(host) ?? []))],
     hosts: hosts.map(({ name }) => name),
-    isUnfinished: own?.isOk === false && lastSuccess(editor) !== undefined,
+    isUnfinished: own?.isOk === false && last!.isOk,
   };
 }
 
