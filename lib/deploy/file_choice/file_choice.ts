@@ -104,12 +104,6 @@ export class FileChoice {
       ? {}
       : await selectorOf(settings, members.selected.map((each) => inquiry.tagged(each)), clock);
     const secrets = await inquiry.secrets(undefined, to);
-    if (this.#keepFrom !== "") this.#checkRunning(command);
-    else if (sent.length > 0 && !namesVersion(command)) checkPayload(command);
-    const chosen = await new VersionChoice(this.#leader, command, this.#upload).choose();
-    if (chosen.isPromotion && !keepFiles) checkPromotion(command, secrets);
-    checkUnlisted(command, chosen);
-
     const common = {
       to,
       rank: turn.stamp,
@@ -127,6 +121,11 @@ export class FileChoice {
       checkGroups(command, secrets, draft);
       return isRepeat(secrets, draft) ? [] : [draft];
     });
+    if (this.#keepFrom !== "") this.#checkRunning(command);
+    else if (sent.length > 0) checkPayload(command);
+    const chosen = await new VersionChoice(this.#leader, command, this.#upload).choose();
+    if (chosen.isPromotion && !keepFiles) checkPromotion(command, secrets);
+    checkUnlisted(command, chosen);
     if (drafts.length > 0 && log.isFull) {
       throw new Error(
         "This agent has recorded too many sends of secrets. Select the hosts with -tag instead of -node",

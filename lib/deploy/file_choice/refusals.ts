@@ -1,15 +1,16 @@
 /** Refuses a rollout that may give a host the wrong secret, and says how to continue. See files.md for A to E. */
 import { listNames } from "../../base/human_text.ts";
 import { fileFlags } from "../model/advised_command.ts";
-import { hasSelection } from "../model/request.ts";
+import { hasSelection, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { UNLISTED_ADVICE } from "../model/secret_text.ts";
 import { isRunning, releasesOf } from "../rollback/history.ts";
 import { hasNotBegun, rollbacksOf } from "../rollback/outcomes.ts";
+import { DROPPED } from "../model/sends.ts";
 import type { Secrets } from "../secrets/choice.ts";
 import { type Draft, groupsOf, lackingSecret } from "../secrets/new_sends.ts";
 import { isGoodRun } from "../model/release.ts";
-import { type Command, commandWith, onlyOn } from "./command.ts";
+import { type Command, commandWith, namesVersion, onlyOn } from "./command.ts";
 import { type ChosenVersion, presentRunOf } from "./version_choice.ts";
 
 const LISTED_MAX = 4;
@@ -21,9 +22,8 @@ export function checkGroups(command: Command, secrets: Secrets, draft: Draft): v
   const hosts = groups.slice(0, LISTED_MAX).map(listNames).join("; ");
   throw new Error(
     `The selected hosts use ${groups.length} different copies of ${draft.file} (${hosts}), and this would replace them all. ` +
-      `Select one group with -tag or -node. To give all of them the same copy, run: ${
-        commandWith(command, { allGroups: true })
-      }`,
+      "Select one group with -tag or -node. To give all of them the same copy, run: " +
+      (findOutdated(command, { allGroups: true })?.commands ?? commandWith(command, { allGroups: true })),
   );
 }
 
@@ -38,9 +38,15 @@ export function checkPromotion(command: Command, secrets: Secrets): void {
   ) {
     const lacking = lackingSecret(secrets, file, version, movers);
     if (lacking.length === 0) continue;
+    const isDrop = secrets.sends.findLast((send) =>
+      send.file === file && send.cameWith === version
+    )!.key === DROPPED;
     throw new Error(
-      `${versionText(settings)} came with a new ${file}, which was not sent to ${listNames(lacking)}. ` +
-        `To send it there too, add ${fileFlags([file])}. To promote only the version, run: ` +
+      `${versionText(settings)} came with a ${
+        isDrop ? "removal of" : "new"
+      } ${file}, which was not sent to ` +
+        `${listNames(lacking)}. To send it there too, add ${fileFlags([file], isDrop ? [] : [file])}. ` +
+        "To promote only the version, run: " +
         commandWith(command, { keepFiles: true }),
     );
   }
@@ -48,13 +54,26 @@ export function checkPromotion(command: Command, secrets: Secrets): void {
 
 /** C: a secret under a payload that is older than a target's, or was rolled back. */
 export function checkPayload(command: Command): void {
+  const { effect, commands } = findOutdated(command, {}) ?? {};
+  if (commands === undefined) return;
+  const note = commands.includes("&&")
+    ? "-node covers no other host, so send it again after the canary. "
+    : "";
+  throw new Error(`This would also return ${effect}. ${note}To change only the secret, run: ${commands}`);
+}
+
+/** @returns the command for each payload that the targets run, if the user's would take some of them back. */
+function findOutdated(
+  command: Command,
+  changes: Partial<Settings>,
+): { effect: string; commands: string } | undefined {
   const { settings, history, takers } = command;
   const releases = releasesOf(history).filter((each) =>
     !isRunning(history, each) && !hasNotBegun(history, each)
   );
   const firstOf = (payload: string | undefined) => releases.findIndex(({ version }) => version === payload);
   const last = releases.findLast(({ version }) => version === settings.version);
-  if (last === undefined) return;
+  if (last === undefined || namesVersion(command)) return undefined;
   const wasRolledBack = rollbacksOf(history, last).length > 0;
   const running = Map.groupBy(takers.filter(presentRunOf), (host) => presentRunOf(host)!.version ?? "");
   const isOutdatedBy = (other: string) =>
@@ -62,21 +81,19 @@ export function checkPayload(command: Command): void {
   const [newer] = [...running].filter(([payload, hosts]) =>
     isOutdatedBy(payload) && hosts.some((host) => presentRunOf(host)!.state === "ok")
   );
-  if (newer === undefined) return;
+  if (newer === undefined) return undefined;
   const fresh = takers.filter((host) => !presentRunOf(host)).map(({ member }) => member);
   const commands = Array.from(running, ([, hosts], index) => {
     const members = [...hosts.map(({ member }) => member), ...index === 0 ? fresh : []];
     const { payload } = presentRunOf(hosts[0]!)!;
-    return commandWith(command, { payload, ...running.size > 1 && onlyOn(settings, members) });
+    return commandWith(command, { ...changes, payload, ...running.size > 1 && onlyOn(settings, members) });
   });
-  throw new Error(
-    `This would also return ${listNames(newer[1].map(({ member }) => member))} from ${
-      versionText({ version: newer[0] })
-    } ` +
-      `to ${versionText(settings)}${
-        wasRolledBack ? ", which was rolled back" : ""
-      }. To change only the secret, run: ${commands.join(" && ")}`,
-  );
+  const hosts = listNames(newer[1].map(({ member }) => member));
+  const effect = `${hosts} from ${versionText({ version: newer[0] })} to ${versionText(settings)}`;
+  return {
+    effect: effect + (wasRolledBack ? ", which was rolled back" : ""),
+    commands: commands.join(" && "),
+  };
 }
 
 /** E: several files without a `secrets` key, unless the command sends them all, to all hosts. */

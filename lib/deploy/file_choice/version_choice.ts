@@ -17,7 +17,7 @@ import { fileFlags, filesText } from "../model/advised_command.ts";
 import type { Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { identityOf } from "../model/version_identity.ts";
-import { type MemberHistory, quoted, releasesOf } from "../rollback/history.ts";
+import { isRunning, type MemberHistory, quoted, releasesOf } from "../rollback/history.ts";
 import { hasNotBegun } from "../rollback/outcomes.ts";
 import { type Command, commandWith, namesVersion, onlyOn } from "./command.ts";
 
@@ -55,6 +55,7 @@ export class VersionChoice {
     const isNamed = namesVersion(this.#command) || dropped.length > 0;
     const known = isNamed && !keepFiles ? [] : await this.#leader.files.search.knownSets(name, version);
     if (!isNamed && known.length > 0) return await this.#promote(known);
+    if (known.length === 0 && (keepFiles || !isNamed && namedFiles.length > 0)) this.#checkLostBuild();
     if (keepFiles) return await this.#keep(known);
     // Each host looks for the files again when it runs, and fails if nobody has them.
     const isUnknown = namedFiles.length + dropped.length === 0 && !await this.#hasOnlySecrets();
@@ -84,10 +85,15 @@ export class VersionChoice {
       return { ...await this.#keepFrom(bases, () => this.#severalBuildsText(builds)), isPromotion: true };
     }
     const ids = builds.flatMap((build) => build.ids);
-    const names = this.#codeIn(first.set.files);
+    const names = this.#codeIn(namesIn(first.set));
     const files = first.set.id;
     const kept = keepFiles &&
-      { kept: { from: labelOf({ version, files }), names: this.#keptIn(first.set.files) } };
+      {
+        kept: {
+          from: labelOf({ version, files }),
+          names: namesIn(first.set).filter((file) => !this.#secrets.has(file)),
+        },
+      };
     const isShared = ids.length === 1 || takers.some(({ runs }) => !runningWith(runs, version));
     if (second !== undefined && (isShared || settings.retain)) {
       throw new Error(this.#severalBuildsText(builds));
@@ -106,7 +112,7 @@ export class VersionChoice {
     const present = await Promise.all(
       this.#presentVersions().map(async (base) => ({ base, names: await this.#namesOf(base) })),
     );
-    const code = this.#codeIn(named.map((name) => ({ name })));
+    const code = this.#codeIn(named);
     const isRenamed = code.length === 1 && present.every(({ names }) => names.length <= 1);
     const lacks = (names: readonly string[]) =>
       names.filter((file) => !named.includes(file) && !dropped.includes(file));
@@ -128,37 +134,41 @@ export class VersionChoice {
 
   /** The kept files must be the same on the targets, and in the payload's build on other hosts. */
   async #keep(known: readonly KnownSet[]): Promise<ChosenVersion> {
-    const { settings, history } = this.#command;
-    const { version } = settings;
     const present = this.#presentVersions();
-    const isHere = present.some((base) => base.version === version);
+    const isHere = present.some(({ version }) => version === this.#command.settings.version);
     const earlier = isHere ? [] : this.#buildsOf(known).map((build) => this.#presentOf(build));
-    const away = isHere || known.length > 0 ? [] : releasesOf(history)
-      .filter((release) => release.version === version && release.files && !hasNotBegun(history, release))
-      .flatMap(({ targets = [] }) => targets.filter((member) => history.away.includes(member)));
     const bases = [...present, ...earlier];
-    const chosen = await this.#keepFrom(
+    return await this.#keepFrom(
       bases.length > 0 ? bases : this.#versionsElsewhere(),
       (files) => this.#differentFilesText(files, present, earlier),
     );
-    const kept = chosen.settings.kept!.names;
-    if (away.length === 0 || kept.length === 0) return chosen;
+  }
+
+  /** The payload's build may be on hosts that are down, or was never installed. Older files must not get its label. */
+  #checkLostBuild(): void {
+    const { settings, history, named, dropped } = this.#command;
+    const releases = releasesOf(history).filter((each) => !isRunning(history, each));
+    // Its build may have kept files from earlier releases that have not reached the targets either.
+    const present = new Set(this.#presentVersions().map(({ version }) => version));
+    const since = releases.findLastIndex(({ version }) => present.has(version));
+    const last = releases.findLastIndex(({ version }) => version === settings.version);
+    const sent = releases.filter((each, index) =>
+      each.version === settings.version || index > since && index < last && !hasNotBegun(history, each)
+    ).flatMap(({ namedFiles = [] }) => namedFiles);
+    const files = this.#codeIn(sent).filter((file) => ![...named, ...dropped].includes(file));
+    if (files.length === 0) return;
     throw new Error(
-      `Only ${listNames([...new Set(away)])} (unreachable) got ${
-        versionText(settings)
-      }, perhaps with other copies of the ` +
-        `${filesText(kept)}. Start the agent there, or send all files with -file`,
+      `${versionText(settings)} had its own ${filesText(files)}, which no live member has. ` +
+        "Send all its files with -file, or start a host that has them",
     );
   }
 
   async #keepFrom(bases: readonly Present[], refusalOf: (files: string[]) => string): Promise<ChosenVersion> {
     const { settings, named, dropped } = this.#command;
     const lists = await Promise.all(bases.map((base) => this.#listOf(base)));
-    const all = [...new Set(lists.flatMap((list) => list?.files.map(({ name }) => name) ?? []))];
+    const all = lists.flatMap((list) => list ? namesIn(list) : []);
     this.#checkDropped(all);
-    const kept = this.#codeIn(all.map((name) => ({ name }))).filter((file) =>
-      !named.includes(file) && !dropped.includes(file)
-    );
+    const kept = this.#codeIn(all).filter((file) => !named.includes(file) && !dropped.includes(file));
     const differing = kept.filter((file) =>
       new Set(lists.map((list) => list && contentOf(list, file))).size > 1
     );
@@ -180,8 +190,13 @@ export class VersionChoice {
     if (named.length === 0 && base === undefined) {
       return { settings: { files: "", hasNoFiles: true }, names: [], ids: [""], isPromotion: false };
     }
-    const { id, files } = await this.#upload!.makeVersion(name, version, named, base);
-    return { settings: { files: id }, names: this.#codeIn(files), ids: [id], isPromotion: false };
+    const set = await this.#upload!.makeVersion(name, version, named, base);
+    return {
+      settings: { files: set.id },
+      names: this.#codeIn(namesIn(set)),
+      ids: [set.id],
+      isPromotion: false,
+    };
   }
 
   /** A mistyped name would leave the file in place. Repeating a drop is fine. */
@@ -316,7 +331,7 @@ export class VersionChoice {
   async #namesOf({ version, files: id, holder }: Base): Promise<string[]> {
     const set = id &&
       await this.#leader.files.search.byId({ name: this.#command.settings.name, version, id }, holder);
-    return set ? this.#codeIn(set.files) : [];
+    return set ? this.#codeIn(namesIn(set)) : [];
   }
 
   /** @returns undefined for a version without files. @throws {Error} if no live member has them. */
@@ -330,13 +345,13 @@ export class VersionChoice {
     );
   }
 
-  #keptIn(files: readonly { readonly name: string }[]): string[] {
-    return files.map(({ name }) => name).filter((name) => !this.#secrets.has(name));
+  #codeIn(names: readonly string[]): string[] {
+    return [...new Set(names)].filter((name) => name !== SIGNATURE_FILE && !this.#secrets.has(name));
   }
+}
 
-  #codeIn(files: readonly { readonly name: string }[]): string[] {
-    return this.#keptIn(files).filter((name) => name !== SIGNATURE_FILE);
-  }
+function namesIn({ files }: { readonly files: readonly { readonly name: string }[] }): string[] {
+  return files.map(({ name }) => name);
 }
 
 export function presentRunOf({ runs }: MemberHistory): MemberHistory["runs"][number] | undefined {

@@ -4,9 +4,9 @@ import { deepEqual, equal } from "../../support/assert.ts";
 
 const REFUSALS = {
   A: /different copies of .* -all-groups/,
-  B: /came with a new/,
+  B: /came with a (new|removal)/,
   C: /To change only the secret/,
-  D: /several builds|lacks the file|names a file that no host has|cannot keep the file/,
+  D: /several builds|lacks the file|names a file that no host has|cannot keep the file|had its own file/,
   E: /"secrets" key/,
   missed: /has missed a change/,
   signature: /was signed with another/,
