@@ -55,7 +55,8 @@ export class VersionChoice {
     const isNamed = namesVersion(this.#command) || dropped.length > 0;
     const known = isNamed && !keepFiles ? [] : await this.#leader.files.search.knownSets(name, version);
     if (!isNamed && known.length > 0) return await this.#promote(known);
-    if (known.length === 0 && (keepFiles || !isNamed && namedFiles.length > 0)) this.#checkLostBuild();
+    const reusesFiles = keepFiles || !isNamed && namedFiles.length > 0;
+    if (reusesFiles && this.#buildsOf(known).length === 0) this.#checkLostBuild();
     if (keepFiles) return await this.#keep(known);
     // Each host looks for the files again when it runs, and fails if nobody has them.
     const isUnknown = namedFiles.length + dropped.length === 0 && !await this.#hasOnlySecrets();
@@ -144,7 +145,7 @@ export class VersionChoice {
     );
   }
 
-  /** The payload's build may be on hosts that are down, or was never installed. Older files must not get its label. */
+  /** A payload's build may be down, rolled back or never installed. Older files must still not get its label. */
   #checkLostBuild(): void {
     const { settings, history, named, dropped } = this.#command;
     const releases = releasesOf(history).filter((each) => !isRunning(history, each));
@@ -158,8 +159,8 @@ export class VersionChoice {
     const files = this.#codeIn(sent).filter((file) => ![...named, ...dropped].includes(file));
     if (files.length === 0) return;
     throw new Error(
-      `${versionText(settings)} had its own ${filesText(files)}, which no live member has. ` +
-        "Send all its files with -file, or start a host that has them",
+      `${versionText(settings)} had its own ${filesText(files)}, which no live host runs. ` +
+        "Send all its files with -file",
     );
   }
 
