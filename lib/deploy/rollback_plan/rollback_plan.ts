@@ -51,10 +51,11 @@ export async function planRollback(
     checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
   }
   const secrets = changedSecrets(facts, await fleet.inquiry?.secrets(settings.secrets), routes);
-  const destinations = new Map([
-    ...routes.destinations,
-    ...routes.staying.entries().filter(([name]) => secrets.has(name)),
-  ]);
+  // A host whose version stays reruns it only to give up a secret that this rollback undoes.
+  const rerun = [...settings.secrets ? routes.staying : []].filter(([name, { version }]) =>
+    secrets.has(name) && lastRunOf(history.hosts.get(name)!)?.version === version
+  );
+  const destinations = new Map([...routes.destinations, ...rerun]);
   const { retains, offered, warning } = retention;
   const targets = [...history.hosts.keys()];
   const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
@@ -64,7 +65,9 @@ export async function planRollback(
   const ofVersions = (await changedFiles(leader, history, routes.destinations)).filter((file) =>
     !secretNames?.has(file)
   );
-  const changed = [...new Set([...ofVersions, ...[...secrets.values()].flat()])].sort();
+  const changed = [
+    ...new Set([...ofVersions, ...[...destinations.keys()].flatMap((name) => secrets.get(name) ?? [])]),
+  ].sort();
   const broken = brokenByRollback(history, mark, routes);
   const isDone = running.size === 0 && !retains && !isAutomatic && !undoesRotation;
   const advice = isDone && await new RollbackAdvice(leader, settings, facts).afterAutoRollback(mark);
