@@ -9,9 +9,9 @@ import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import { askHistory } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { rolloutCommandOrPattern, selectionFlags } from "../model/advised_command.ts";
 import { changesGoodVersion } from "../model/release.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
+import { awaitedText, sendingCommand } from "../model/secret_text.ts";
 import { DROPPED, type SecretCopy } from "../model/sends.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { lastRunOf, quoted } from "../rollback/history.ts";
@@ -170,12 +170,13 @@ export class FileChoice {
       );
     }
     if (shared !== undefined) return shared;
-    const flags = selectionFlags({ filterNodes: [self], filterTags: {} });
+    const { awaited } = secrets.choose(editor);
+    const command = sendingCommand(this.#asked.name, this.#asked, awaited, [self]);
     throw new Error(
-      `This host has missed a change of ${ENV_FILE}, so an edit of its copy would undo that. ` +
-        `Update it first, and then repeat the command: ${
-          rolloutCommandOrPattern(flags, this.#asked.name, this.#asked)
-        }`,
+      awaited.length > 0
+        ? `This host is waiting, because ${awaitedText(awaited, "it", command)}`
+        : `This host has missed a change of ${ENV_FILE}, so an edit of its copy would undo that. ` +
+          `Update it first, and then repeat the command: ${command}`,
     );
   }
 
