@@ -49,7 +49,7 @@ export function rollOutChanges(
       keepFiles: true,
       keepFrom: run.files,
     };
-    const sent = await sentEnvFile(client, app, base);
+    const sent = await sentEnvFile(client, app, { ...base, filterNodes: [agent.name] });
     const { bytes, changed } = editEnvFile(sent.bytes, changes);
     for (const [key, value] of changes) {
       if (!changed.includes(key)) {

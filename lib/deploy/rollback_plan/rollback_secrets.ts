@@ -36,18 +36,21 @@ export function changedSecrets(
   );
 }
 
-/** The files that a rollback changes as a part of the version, and that may be secrets which no handler lists. */
+/** The files that a rollback changes in a version with several, if they may be secrets which no handler lists. */
 export async function unlistedChanges(
   leader: LeaderContext,
-  { fleet, history }: RollbackFacts,
-  routes: Routes,
+  { fleet: { inquiry }, history }: RollbackFacts,
+  { main: { version, files: id }, destinations }: Routes,
 ): Promise<string[]> {
-  const { inquiry } = fleet;
-  if (inquiry === undefined || inquiry.hosts.some(({ listed }) => listed)) return [];
-  const secrets = inquiry.files;
-  return (await changedFiles(leader, history, routes.destinations)).filter((file) =>
-    file !== SIGNATURE_FILE && !secrets.has(file)
+  const hasNoKey = inquiry !== undefined && !inquiry.hosts.some(({ listed }) => listed);
+  const set = hasNoKey && id
+    ? await leader.files.search.byId({ name: history.name, version, id }, "")
+    : undefined;
+  const all = set?.files.map(({ name }) => name).filter((file) =>
+    file !== SIGNATURE_FILE && !inquiry!.files.has(file)
   );
+  const changed = all && all.length > 1 ? await changedFiles(leader, history, destinations) : [];
+  return changed.filter((file) => all!.includes(file));
 }
 
 /**
@@ -65,10 +68,7 @@ export async function checkKeptSecrets(
   const byId = ({ version, files }: VersionIdentity) =>
     rollbackToCommand(name, settings, `${version}@${files}`);
   const changed = await unlistedChanges(leader, facts, routes);
-  const set = keepFiles && changed.length > 0 &&
-    await leader.files.search.byId({ name, version: routes.main.version, id: routes.main.files }, "");
-  const isCode = (file: string) => file !== SIGNATURE_FILE && !facts.fleet.inquiry!.files.has(file);
-  if (changed.length > 1 || set && set.files.filter((file) => isCode(file.name)).length > 1) {
+  if (changed.length > (keepFiles ? 0 : 1)) {
     throw new Error(
       `Going back to ${quoted({ ...routes.main, files: "" })} would change ${
         listNames(changed)
