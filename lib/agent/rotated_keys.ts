@@ -11,11 +11,12 @@ import { decodeBase64, encodeBase64 } from "../base/base64.ts";
 import { encodeText } from "../base/byte_text.ts";
 import { bytesEqual } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
-import { FileError } from "../base/errors.ts";
+import { StorageError } from "../base/errors.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
+import { FOREIGN_FILE_TEXT } from "../base/recognized_texts.ts";
 import type { Files, Platform } from "../platform/platform.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
-import { FOREIGN_FILE_ADVICE, FOREIGN_FILE_TEXT } from "../support/file_signature.ts";
+import { FOREIGN_FILE_ADVICE } from "../support/file_signature.ts";
 import { decodeJson } from "../wire/json.ts";
 import { CIPHER_OVERHEAD_BYTES } from "../wire/packet_cipher.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
@@ -67,7 +68,7 @@ function readOwn(path: string, files: Files): string | undefined {
   // Reading a pipe would block, or take away what was meant for another reader.
   const text = facts.isFile ? files.readText(path) : undefined;
   if (text === "") return undefined;
-  if (text === undefined || !isSealedList(text)) throw new FileError("open", path, FOREIGN_FILE_TEXT);
+  if (text === undefined || !isSealedList(text)) throw new StorageError(`open ${path}: ${FOREIGN_FILE_TEXT}`);
   return text;
 }
 

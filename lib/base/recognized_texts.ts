@@ -20,6 +20,13 @@ export const UNSAVED_CHANGES = "The latest changes to";
 // The doctor and the history match these fragments. Peers and stored histories have them, so don't reword them.
 /** Starts the failure message of a host that cannot get a version's files from any other member. */
 export const NO_FILE_SOURCE = "no live member";
+/** Starts the failure message of a host that is waiting for a secret. */
+export const NO_SECRET_SOURCE = "no live host has a copy of";
+/** In the failure message of a host that refuses files until its handler has a `secrets` key. */
+export const MAY_BE_SECRET = "and one may be a secret";
+/** Ends the error for a user's file that has the name of a state file. */
+export const FOREIGN_FILE_TEXT =
+  "the name is reserved for the agent's state, but the file holds something else";
 /** Starts the summary of a rollout in which every target succeeded or was skipped. */
 export const ROLLOUT_DONE = "Done";
 /** Starts a finding about the handler for an event. */

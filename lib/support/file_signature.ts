@@ -2,12 +2,11 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import type { Storage } from "../base/ports.ts";
+import { FOREIGN_FILE_TEXT } from "../base/recognized_texts.ts";
 
 /** How `SNAPSHOT.checks` begins. Unlike the other files, it has no header. */
 export const CHECKS_SIGNATURE = '{"serviceChecks":';
 
-export const FOREIGN_FILE_TEXT =
-  "the name is reserved for the agent's state, but the file holds something else";
 export const FOREIGN_FILE_ADVICE = "Rename that file or change snapshot_path, and restart the agent";
 
 /**

@@ -1,7 +1,8 @@
 /** Says what to do when a state file cannot be opened. */
 import { causeOf, StorageError } from "../base/errors.ts";
 import { errorText } from "../base/error_text.ts";
-import { FOREIGN_FILE_ADVICE, FOREIGN_FILE_TEXT } from "./file_signature.ts";
+import { FOREIGN_FILE_TEXT } from "../base/recognized_texts.ts";
+import { FOREIGN_FILE_ADVICE } from "./file_signature.ts";
 
 /** @returns undefined unless the file belongs to another user, as it does after the agent was run once as root. */
 export function ownerAdvice(error: unknown): string | undefined {

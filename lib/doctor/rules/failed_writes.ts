@@ -7,11 +7,12 @@ import type { ReportIndex } from "../report_index.ts";
 import type { FailedWrite } from "../../report/slow_write.ts";
 import { isOutOfSpace } from "../../base/error_kinds.ts";
 import { durationText, listNames } from "../../base/human_text.ts";
+import { FOREIGN_FILE_TEXT } from "../../base/recognized_texts.ts";
 import { unexcusedChecks } from "./services.ts";
 
 /**
  * Failures older than this count as resolved. Most writes are retried every 30 s, so a persistent failure stays recent.
- * Tag and key writes are not retried, but the user's command has already shown the error.
+ * Tag writes are not retried, but the user's command has already shown the error.
  */
 const RECENT_MS = 600_000;
 
@@ -22,9 +23,6 @@ export function failedWrites(facts: ReportIndex): Finding[] {
     const errors = [...new Set(writes.map(({ error }) => error))];
     const isForSpace = errors.every(isOutOfSpace);
     if (isForSpace && isToldAsCause(facts, report) && !writes.some(({ isUnused }) => isUnused)) return [];
-    const remedy = isForSpace
-      ? "Free up space on that disk."
-      : "Check the disk and the path, and give the agent's user write access to the file and its directory.";
     return [{
       code: "write-failed",
       severity: "warning",
@@ -38,12 +36,29 @@ export function failedWrites(facts: ReportIndex): Finding[] {
             durationText(report.writtenAtMs - atMs)
           } ago. A restart would lose the change.`
       ),
-      advice: writes.some(({ isUnused }) => isUnused)
-        ? `${remedy} Then restart the agent.`
-        : `${remedy} The agent retries every 30 s, but you must rerun any \`serf tags\` or \`serf keys\` command that failed.`,
+      advice: `${remedyFor(errors)} ${nextStep(writes)}`,
       members: [report.name],
     }];
   });
+}
+
+function remedyFor(errors: readonly string[]): string {
+  if (errors.every(isOutOfSpace)) return "Free up space on that disk.";
+  // Write access would not help, and the file may be the user's only copy of a key.
+  return errors.includes(FOREIGN_FILE_TEXT)
+    ? "Rename the file that the agent did not create."
+    : "Check the disk and the path, and give the agent's user write access to the file and its directory.";
+}
+
+/** An agent that may not write `SNAPSHOT.keys` doesn't try again, and a restart would lose its changed keys. */
+function nextStep(writes: readonly FailedWrite[]): string {
+  const needsRestart = writes.some(({ isUnused }) => isUnused);
+  if (writes.some(({ path, error }) => path.endsWith(".keys") && !isOutOfSpace(error))) {
+    return `Then repeat the last \`serf keys\` command${needsRestart ? ", and restart the agent" : ""}.`;
+  }
+  return needsRestart
+    ? "Then restart the agent."
+    : "The agent retries every 30 s, but you must rerun any `serf tags` command that failed.";
 }
 
 /** Finds full disks that have not caused a failure yet. */

@@ -6,6 +6,7 @@ import { AgentLogger } from "../../../lib/agent/log/agent_logger.ts";
 import { keysAtStart } from "../../../lib/agent/rotated_keys.ts";
 import { decodeBase64, encodeBase64 } from "../../../lib/base/base64.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
+import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { encodeText } from "../../../lib/wire/text.ts";
 import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
@@ -27,6 +28,12 @@ async function start(config: object, files = {}, disks: Record<string, SimDisk> 
   const keys = (verb: string, key: string) =>
     inTime(platform, new Promise((resolve) => agent.keys[verb](key, resolve)));
   return { agent, platform, files: platform.files, keys, log: () => lines.join("\n") };
+}
+
+function writeAdvice(agent: Agent): string[] {
+  return diagnoseWithoutLinks(agent.reporter.report()).filter(({ code }) => code === "write-failed").map((
+    { advice },
+  ) => advice);
 }
 
 const KEY_SETUPS = {
@@ -91,6 +98,31 @@ Deno.test("an agent leaves a file alone that the user saves as SNAPSHOT.keys whi
   files.set("/s.keys", NEW);
   await keys("install", NEW);
   equal(files.readText("/s.keys"), NEW);
+});
+
+Deno.test("the doctor says to rename a user's SNAPSHOT.keys, and not to restart, which would lose the keys", async () => {
+  const { agent, keys } = await start({ encrypt_key: OLD }, { "/s.keys": NEW });
+  await keys("install", NEW);
+  deepEqual(writeAdvice(agent), [
+    "Rename the file that the agent did not create. Then repeat the last `serf keys` command.",
+  ]);
+});
+
+Deno.test("the doctor says to rename a user's SNAPSHOT.extra", async () => {
+  const disk = new SimDisk();
+  disk.replace(encodeText("my notes\n"));
+  const { agent } = await start({}, {}, { "/s.extra": disk });
+  deepEqual(writeAdvice(agent), ["Rename the file that the agent did not create. Then restart the agent."]);
+});
+
+Deno.test("the doctor asks to repeat a key change only if the agent won't retry it", async () => {
+  const { agent, files, keys } = await start({ encrypt_key: OLD });
+  files.unwritable.set("/s.keys", "no space left on device");
+  await keys("install", NEW);
+  match(writeAdvice(agent)[0], /retries every 30 s, but you must rerun any `serf tags` command/);
+  files.unwritable.set("/s.keys", "permission denied");
+  await keys("use", NEW);
+  match(writeAdvice(agent)[0], /write access .* Then repeat the last `serf keys` command\.$/);
 });
 
 Deno.test("an agent deletes its own SNAPSHOT.keys once it has another key, or a keyring file", async () => {
