@@ -4,7 +4,7 @@
  */
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
-import { PIECE_BYTES, totalBytes } from "./file_set.ts";
+import { namesText, PIECE_BYTES, totalBytes } from "./file_set.ts";
 import { freeBuffer } from "./free_buffer.ts";
 import { LIST_INDEX, NO_PIECE_INDEX, type PieceReply } from "./messages.ts";
 import type { Peer } from "./peer.ts";
@@ -258,7 +258,9 @@ export class Download {
     if (hash === undefined || await store.hashOf(content) !== hash) {
       reporter.count("rejectedPieces");
       reporter.warn(
-        `A piece of file set ${this.#stored.set.id} from ${request.peer.name} is damaged and will be fetched again`,
+        `A piece of file set ${
+          namesText(this.#stored.set)
+        } from ${request.peer.name} is damaged and will be fetched again`,
       );
       return false;
     }

@@ -100,6 +100,11 @@ export function sizeText(bytes: number): string {
   return `${value < 9.95 ? value.toFixed(1) : value.toFixed(0)} ${units[power]}`;
 }
 
+/** Names a set in the log, such as `(app.tar.gz)`. The set may be a secret's, whose ID is never shown. */
+export function namesText({ files }: Pick<FileSet, "files">): string {
+  return `(${files.map(({ name }) => name).join(", ")})`;
+}
+
 /** Describes a set, such as `app.tar.gz (38 MB)` or `3 files (38 MB)`. */
 export function filesText(set: { readonly files: readonly NamedSize[] }): string {
   const { files } = set;

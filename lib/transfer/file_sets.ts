@@ -11,7 +11,7 @@ import type { ChannelTransport, FileCrypto, FileDisk } from "../platform/platfor
 import { Download } from "./download.ts";
 import { countEvicted } from "./eviction.ts";
 import { type FileList } from "./file_list.ts";
-import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.ts";
+import { faultOfFiles, type FileSet, namesText, PIECE_BYTES, totalBytes } from "./file_set.ts";
 import { FrameCodec } from "./frames.ts";
 import { PieceServer } from "./piece_server.ts";
 import { PieceStore, type UntilUnused } from "./piece_store.ts";
@@ -351,7 +351,7 @@ export class FileSets {
     this.#context.reporter.count("damagedPieces");
     for (const entry of this.#entries.values().filter(({ stored }) => stored.contains(hash))) {
       this.#context.reporter.warn(
-        `Stored file set ${entry.stored.set.id} is damaged and will be fetched again. Check the disk`,
+        `Stored file set ${namesText(entry.stored.set)} is damaged and will be fetched again. Check the disk`,
       );
       void this.#fetch(entry);
     }
@@ -370,7 +370,9 @@ export class FileSets {
       entry.isKept = false;
       this.#spare.delete(entry);
       this.#context.reporter.warn(
-        `Deleting old file set ${entry.stored.set.id}, because the disk is full. Rolling back to it will require a copy from another host`,
+        `Deleting old file set ${
+          namesText(entry.stored.set)
+        }, because the disk is full. Rolling back to it will require a copy from another host`,
       );
     }
     return this.#sweep();
@@ -391,7 +393,7 @@ export class FileSets {
     let isComplete = true;
     for (const { stored } of this.#entries.values().filter(({ stored }) => stored.list === undefined)) {
       await stored.load().catch((error) => {
-        this.#context.reporter.warn(`Cannot read file set ${stored.set.id}: ${errorText(error)}`);
+        this.#context.reporter.warn(`Cannot read file set ${namesText(stored.set)}: ${errorText(error)}`);
         isComplete = false;
       });
     }

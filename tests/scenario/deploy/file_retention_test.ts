@@ -21,7 +21,7 @@ Deno.test("files: a host deletes old file sets to make room, but not the current
   equal(await deploy(3, "v1", "A"), "h1 ok: A");
   equal(await deploy(3, "v2", "B"), "h1 ok: AB");
   equal(await deploy(3, "v3", "C", RETAIN), "h1 ok: BC");
-  match(host.log.join("\n"), /Deleting old file set \w{8}, because the disk is full/);
+  match(host.log.join("\n"), /Deleting old file set \([\w., ]+\), because the disk is full/);
   // Without B, the room would not be enough either.
   equal(await deploy(2, "v4", "D"), "h1 failed the files need: BC");
   equal(await deploy(3, "v4", "D"), "h1 ok: CD");

@@ -97,7 +97,7 @@ Deno.test("files: a corrupt piece is rejected, and fetched from another member",
   await receive(host);
   ok(host.sets.counters.rejectedPieces > 0);
   equal(host.sets.counters.damagedPieces, 0);
-  match(host.log[0], /A piece of file set \w{8} from h1 is damaged/);
+  match(host.log[0], /A piece of file set \([\w., ]+\) from h1 is damaged/);
 });
 
 Deno.test("files: damaged stored pieces are detected when they are copied or requested, and are fetched again", async () => {
@@ -114,7 +114,7 @@ Deno.test("files: damaged stored pieces are detected when they are copied or req
   await receive(host);
   equal(host.sets.counters.rejectedPieces, 0);
   await swarm.time.until(() => second.sets.hasWhole(set), MINUTE);
-  match(second.log[0], /Stored file set \w{8} is damaged and will be fetched again/);
+  match(second.log[0], /Stored file set \([\w., ]+\) is damaged and will be fetched again/);
   equal(first.sets.counters.damagedPieces, 0);
 });
 
