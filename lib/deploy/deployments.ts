@@ -121,9 +121,7 @@ export class Deployments implements RunAdmitter {
     target.serve();
     new SurveyAnswers(cluster, host, this.#state, this.#leader, heard).serve();
     new StopAnswers(cluster, host, this.#state, this.#leader, this.#leases, target.process).serve();
-    this.survey = once(async () =>
-      new (await import("./status/survey.ts")).Survey(cluster, this.retained.table, this.#leases)
-    );
+    this.survey = once(async () => new (await import("./status/survey.ts")).Survey(context));
     this.#warnOfHandlers();
   }
 

@@ -55,6 +55,7 @@ import {
 import { rejections } from "./rules/rejections.ts";
 import { unremovedFiles } from "./rules/unremoved_files.ts";
 import { lostFiles, lostWaysBack, missingFiles } from "./rules/missing_files.ts";
+import { awaitedSecrets, missedSecrets, unfinishedSecrets, unlistedSecrets } from "./rules/secrets.ts";
 
 /**
  * The rules that can explain unanswered pings, in the order they run. Each rule sees what earlier rules have explained,
@@ -102,6 +103,10 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   closedCopies,
   missingFiles,
   lostFiles,
+  awaitedSecrets,
+  missedSecrets,
+  unfinishedSecrets,
+  unlistedSecrets,
   unremovedFiles,
   misspeltHandlers,
   handlers,

@@ -21,7 +21,8 @@ export const DEPLOY_ROUTES: readonly Route[] = [
     method: "GET",
     path: "/v1/deployed",
     command: "deployed",
-    summary: "Lists rollouts and the version on each host. The agent queries all members.",
+    summary:
+      "Lists rollouts, and the version and the names of the secrets on each host. The agent queries all members.",
     parameters: {
       name: "Only the event with this name.",
       history: "Set to `true` to include earlier runs. Requires `name`.",

@@ -85,7 +85,8 @@ export const ROLLBACK_PREVIEW = objectOf({
     "'needless' if no host would change. 'unknown' if `serf ui` lacks the `write` role.",
   ),
   refusal: described(TEXT, "Why the command would refuse, and how to continue."),
-}, ["refusal"]);
+  isRotation: described(FLAG, "True if it would undo only a change of secrets. Otherwise missing."),
+}, ["refusal", "isRotation"]);
 export type RollbackPreview = Of<typeof ROLLBACK_PREVIEW>;
 
 /**

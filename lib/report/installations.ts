@@ -36,7 +36,11 @@ export const INSTALLATION = objectOf({
     NUMBER,
     "When its version was installed. Omitted if that run failed or is still in progress.",
   ),
-}, ["failure", "succeededAtMs"]);
+  needsSecretsKey: described(
+    FLAG,
+    "True if one of its version's files went only to some hosts, and no handler has a 'secrets' key. Omitted otherwise.",
+  ),
+}, ["failure", "succeededAtMs", "needsSecretsKey"]);
 export type Installation = Of<typeof INSTALLATION>;
 
 /** A set of files that a host should keep. */

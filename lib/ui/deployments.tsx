@@ -1,14 +1,17 @@
 /** Shows rollouts and the version running on each host, using the same wording as `serf deployed`. */
+import { Fragment } from "preact";
 import type { Deployed, Deployment, FailedRun, LastRelease, RunGroup } from "../deploy/model/inventory.ts";
 import type { RolloutView } from "../deploy/model/progress.ts";
 import { runText, takenBackText, versionText } from "../deploy/model/run_text.ts";
 import type { Finding } from "../doctor/finding.ts";
+import { needsAttention } from "../report/secret_rows.ts";
 import { isTold } from "./faults.ts";
 import { clockText } from "./format.ts";
 import { Icon } from "./icons.tsx";
 import { MemberLinks, type OnMember } from "./member_links.tsx";
 import { RunOutput } from "./output.tsx";
 import { type IsNew, Rollout } from "./rollout.tsx";
+import { Secrets } from "./secrets.tsx";
 import { outcomeOf, type Survey } from "./use_deployed.ts";
 import { useFirst } from "./use_first.tsx";
 import { Sentence } from "./visible_text.tsx";
@@ -30,9 +33,10 @@ export function Deployments(
     ...deployed?.rollouts.filter(({ end }) => end === undefined) ?? [],
     ...failedRollouts(deployed),
   ];
-  const isCalm = ({ runs, lastRelease }: Deployment) =>
+  const isCalm = ({ runs, lastRelease, secrets }: Deployment) =>
     Number(
-      runs.length <= 1 && lastRelease?.failedRun === undefined && runs.every(({ state }) => state === "ok"),
+      !secrets?.some(needsAttention) &&
+        runs.length <= 1 && lastRelease?.failedRun === undefined && runs.every(({ state }) => state === "ok"),
     );
   const [names, more] = useFirst(
     deployed?.deployments.toSorted((a, b) => isCalm(a) - isCalm(b)) ?? [],
@@ -64,15 +68,17 @@ export function Deployments(
           ))}
           <div class="names">
             {names.map((each) => (
-              <Versions
-                key={each.name}
-                deployment={each}
-                showsFailedRun={!rollouts.some((view) =>
-                  view.name === each.name && failedRunOf(view, deployed)
-                )}
-                isNew={(failure) => isNew(failure) && isInNoRollout(failure)}
-                onMember={onMember}
-              />
+              <Fragment key={each.name}>
+                <Versions
+                  deployment={each}
+                  showsFailedRun={!rollouts.some((view) =>
+                    view.name === each.name && failedRunOf(view, deployed)
+                  )}
+                  isNew={(failure) => isNew(failure) && isInNoRollout(failure)}
+                  onMember={onMember}
+                />
+                {each.secrets?.[0] && <Secrets name={each.name} groups={each.secrets} onMember={onMember} />}
+              </Fragment>
             ))}
             {more}
             <Absent deployed={deployed} onMember={onMember} />

@@ -10,8 +10,8 @@ import { get, RequestError } from "./api.ts";
 
 /** The minimum delay between polls during a rollout. */
 const PAUSE_MS = 1000;
-/** The delay per member, which limits each page to causing 100 calls per second. */
-const PAUSE_MS_PER_MEMBER = 10;
+/** The delay for each call that a poll causes, which limits each page to 100 calls per second. */
+const PAUSE_MS_PER_CALL = 10;
 /** The delay is multiplied by this factor when no rollout is running. */
 const REST_FACTOR = 5;
 /** The request timeout. The agent takes at most 7 s, even if some members do not respond. */
@@ -56,11 +56,14 @@ export function hasDeployments({ deployed, fault }: Survey, self: AgentReport | 
 /** A text that changes when a rollout begins or ends and when a catch-up ends, but not with each step. */
 export function outcomeOf({ deployments, rollouts }: Deployed): string {
   const running = new Set(rollouts.filter(({ end }) => end === undefined).map(({ name }) => name));
-  const outcomes = deployments.filter(({ name }) => !running.has(name)).map(({ name, runs, lastRelease }) => [
+  const outcomes = deployments.filter(({ name }) => !running.has(name)).map((
+    { name, runs, lastRelease, secrets },
+  ) => [
     name,
     lastRelease?.end,
     runs.filter(({ state }) => state === "ok" || state === "failed")
       .map(({ version, files, state, members }) => [version, files, state, members.length]),
+    secrets?.map(({ file, state, members, sent }) => [file, state, members.length, sent?.isUnfinished]),
   ]);
   const ends = rollouts.flatMap(({ id, end, autoRollback }) => end ? [id, autoRollback?.end?.exitCode] : []);
   return JSON.stringify([outcomes, ends]);
@@ -84,7 +87,10 @@ async function poll(
     change(answer ?? NO_SURVEY);
     if (answer === undefined) return;
     const isRolling = answer.deployed?.rollouts.some(({ end }) => end === undefined);
-    const pauseMs = Math.max(PAUSE_MS, PAUSE_MS_PER_MEMBER * memberCount());
+    // The agent asks the hosts of an event with secrets once more.
+    const hosts = answer.deployed?.deployments.flatMap(({ runs, secrets }) => secrets ? runs : []) ?? [];
+    const calls = hosts.reduce((sum, { members }) => sum + members.length, memberCount());
+    const pauseMs = Math.max(PAUSE_MS, PAUSE_MS_PER_CALL * calls);
     await new Promise((resolve) => setTimeout(resolve, isRolling ? pauseMs : REST_FACTOR * pauseMs));
   }
 }

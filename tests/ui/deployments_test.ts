@@ -4,6 +4,7 @@ import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
 import { exampleCluster, type ExampleSource } from "../lab/dashboard/example_cluster.ts";
 import { exampleRollout } from "../lab/dashboard/example_rollout.ts";
+import { exampleSecrets } from "../lab/dashboard/example_secrets.ts";
 import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 import type { Deployed } from "../../lib/deploy/model/inventory.ts";
 import { withExamplePage } from "../lab/dashboard/example_page.ts";
@@ -46,6 +47,8 @@ Deno.test({
               becomeStale(page, deployed));
             await test.step("the versions are hidden if nothing is deployed or the agent is too old", () =>
               showNothing(page, deployed));
+            await test.step("secrets are listed, with the hosts that need attention first", () =>
+              showSecrets(page, deployed));
             await test.step("with 1,000 hosts, hostile text is escaped and does not overflow the page", () =>
               showLarge(page, source));
           })
@@ -118,6 +121,17 @@ async function showNothing(page: Page, deployed: Deployed): Promise<void> {
   equal(await page.getByText("Versions").count(), 0);
 }
 
+async function showSecrets(page: Page, deployed: Deployed): Promise<void> {
+  const [deployment] = deployed.deployments;
+  await load(page, deployed);
+  equal(await page.locator(".secrets").count(), 0);
+  await load(page, { ...deployed, deployments: [{ ...deployment!, secrets: exampleSecrets(1_000) }] });
+  await shows(page, /Secrets of \S+ \.env web-3 WAITING: no copy was sent there \.env web-2 MISSED the copy/);
+  equal(await page.locator(".secrets li").count(), 4);
+  await page.getByRole("button", { name: "Show 3 more secrets" }).click();
+  await shows(page, /key\.pem web-\d+, web-\d+, web-\d+ and 994 others 997 other copies, sent between/);
+}
+
 async function showLarge(page: Page, source: ExampleSource): Promise<void> {
   Object.assign(source.example, exampleCluster(1_000, source.example.report.writtenAtMs));
   const deployed = exampleRollout(source.example.report);
@@ -131,8 +145,11 @@ async function showLarge(page: Page, source: ExampleSource): Promise<void> {
   }];
   Object.assign(deployed.rollouts[0]!, { name: text, version: text, by: text, waiting: text, running });
   Object.assign(deployed.deployments[0]!.runs[0]!, { version: text, failure: text, members: [text] });
+  const sent = { to: text, by: text, from: text };
+  const secrets = [{ file: "w".repeat(128), state: "missed", members: [text], sent }];
+  Object.assign(deployed.deployments[0]!, { secrets });
   await load(page, { ...deployed, silent: [text] });
-  equal(await requestsIn(page, 20_000), 2);
+  equal(await requestsIn(page, 40_000), 2);
   await page.getByRole("button", { name: "Show more hosts" }).click();
   await shows(page, /^[^\u202e]*<img src=x>[^\u202e]*and 968 other hosts[^\u202e]*$/);
   equal(await page.locator("img").count(), 0);

@@ -5,6 +5,7 @@ import { OPTIONS, type SentOptions } from "../../deploy/model/options.ts";
 import { absentTexts, hasNothingToDo } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import { advise } from "../../doctor/advice.ts";
+import { UNDO_SECRET } from "../../doctor/causes/secret_remedy.ts";
 import type { Finding } from "../../doctor/finding.ts";
 import { rollbackCommand, type RollbackPreview } from "../../report/deployments.ts";
 
@@ -29,10 +30,14 @@ export function previewRollback(deployments: Planner, name: string): Promise<Rol
 
 export function previewOf(plan: RolloutPlan): RollbackPreview {
   // A host that isn't answering may have the version.
-  return { outcome: hasNothingToDo(plan) && absentTexts(plan).length === 0 ? "needless" : "possible" };
+  const outcome = hasNothingToDo(plan) && absentTexts(plan).length === 0 ? "needless" : "possible";
+  return { outcome, ...plan.wayBack?.isRotation && { isRotation: true } };
 }
 
-/** Replaces each suggestion of a rollback that would be refused with the reason. @param names the deployments. */
+/**
+ * Replaces each suggestion of a rollback that would be refused, or would undo something else than the advice says.
+ * @param names the deployments.
+ */
 export async function withoutRefusedRollbacks(
   findings: readonly Finding[],
   names: readonly string[],
@@ -42,16 +47,26 @@ export async function withoutRefusedRollbacks(
   for (const name of names) {
     const command = advise`\`${rollbackCommand(name)}\``;
     if (!findings.some(({ advice }) => advice.includes(command))) continue;
-    const { refusal } = await previewRollback(deployments, name);
-    if (refusal === undefined) continue;
-    const reason = advise`A rollback would be refused: ${refusal}.`;
+    const preview = await previewRollback(deployments, name);
     checked = checked.map((finding) => {
       const sentences = finding.advice.split(/(?<=\.) (?=[A-Z])/);
       return {
         ...finding,
-        advice: sentences.map((each) => each.includes(command) ? reason : each).join(" "),
+        advice: sentences.map((each) => each.includes(command) ? corrected(each, name, preview) : each).join(
+          " ",
+        ),
       };
     });
   }
   return checked;
+}
+
+function corrected(sentence: string, name: string, { refusal, isRotation = false }: RollbackPreview): string {
+  if (refusal !== undefined) return advise`A rollback would be refused: ${refusal}.`;
+  if (sentence.startsWith(UNDO_SECRET) === isRotation) return sentence;
+  if (!isRotation) return "If the secret is wrong, send the right copy to the same hosts.";
+  // The earlier secret may have been revoked.
+  return advise`A plain rollback would only undo the last change of a secret. To go back to an earlier version, name it: \`${
+    rollbackCommand(name)
+  } VERSION\`.`;
 }

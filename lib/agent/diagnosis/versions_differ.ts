@@ -1,10 +1,11 @@
 /** The `serf doctor` rule that detects a rollout that was neither completed nor rolled back. */
 import { advise } from "../../doctor/advice.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
+import type { SecretGroup } from "../../report/secrets.ts";
 import type { Finding } from "../../doctor/finding.ts";
 import { durationText, listNames } from "../../base/human_text.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
-import type { Deployed, Deployment } from "../../deploy/model/inventory.ts";
+import type { Deployed, Deployment, RunGroup } from "../../deploy/model/inventory.ts";
 import { identityOf, isCompatible } from "../../deploy/model/version_identity.ts";
 import { type DefaultFiles, installsSameFiles } from "../../deploy/status/default_files.ts";
 
@@ -87,18 +88,26 @@ function mayBeCanary({ lastRelease, runs }: Deployment, hasLostLeader: boolean):
 
 /** Builds the finding for one deployment, ignoring hosts whose version is unknown. */
 function findingOf(deployment: Deployment, defaultFiles: DefaultFiles, hasLostLeader: boolean): Finding[] {
-  const { name, runs, catchingUp, retained, lastRelease } = deployment;
-  const counted = new Set(catchingUp);
+  const { name, runs, catchingUp, retained, lastRelease, secrets = [] } = deployment;
+  // No rollout reaches a host that is waiting for a secret, and that has a finding of its own.
+  const waiting = secrets.filter(({ state }) => state === "waiting").flatMap(({ members }) => members);
+  const counted = new Set(catchingUp).difference(new Set(waiting));
   const groups = runs.map((group) => ({
     ...group,
-    version: group.label ?? group.version,
+    identity: identityOf(group),
+    version: buildLabel(group, runs),
+    cameWith: secrets.filter(({ sent }) => sent !== undefined && sent.version === group.version),
     hasDefaultFiles: installsSameFiles(defaultFiles, name, group),
     members: group.members.filter((member) => counted.has(member)),
   }))
     .filter(({ version, members }) => version !== undefined && members.length > 0);
+  // A new secret reruns a host's version, which doesn't make that version the one to finish.
+  const released = secrets.length > 0 && lastRelease?.isTakenBack === false
+    ? groups.find(({ identity }) => isCompatible(identity, identityOf(lastRelease)))
+    : undefined;
   // Find the most recently deployed version. Skip catch-ups if possible, because a new host that recently caught up on
   // a missed deployment may have installed an old version.
-  const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
+  const newest = released ?? groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
   if (newest === undefined || others.length === 0) return [];
   // A version mismatch is normal shortly after a canary deployment. It is also normal shortly after a rollout with
@@ -110,9 +119,10 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles, hasLostLe
     others[0]!;
   const flags = ["-skip-current", ...retained ? ["-retain"] : []];
   const finish = newest.hasDefaultFiles ? rolloutCommand(flags, name, newest) : undefined;
-  const finishText = finish === undefined
-    ? "To finish, repeat the rollout with -skip-current."
-    : advise`To finish, run \`${finish}\`.`;
+  const finishText = secretsAdvice(newest.cameWith, others.flatMap(({ members }) => members)) ??
+    (finish === undefined
+      ? "To finish, repeat the rollout with -skip-current."
+      : advise`To finish, run \`${finish}\`.`);
   // Don't suggest a rollback if all the outdated hosts joined after the rollout. New hosts install the last version
   // deployed with `-retain`, which is not always the newest version.
   const isNewHost = lastRelease?.isSelection === false &&
@@ -136,6 +146,32 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles, hasLostLe
     advice: isNewHost ? finishText : finishText + advise` To roll back, run \`${rollbackCommand(name)}\`.`,
     members: groups.filter(({ version }) => version !== earlier.version).flatMap(({ members }) => members),
   }];
+}
+
+/** Stored sets that differ only in a secret are one version, although their IDs differ. */
+function buildLabel({ version, label, build }: RunGroup, all: readonly RunGroup[]): string | undefined {
+  if (build === undefined) return label ?? version;
+  return all.some((other) => other.version === version && other.build !== build)
+    ? `${version}@${build}`
+    : version;
+}
+
+/**
+ * A version that came with a new secret is not promoted without it, and the doctor cannot know the right file.
+ * @param behind the hosts that lack the version.
+ */
+function secretsAdvice(cameWith: readonly SecretGroup[], behind: readonly string[]): string | undefined {
+  if (cameWith.some(({ sent }) => sent!.isUnfinished)) {
+    return "To finish, repeat the rollout with the same files.";
+  }
+  const files = [...Map.groupBy(cameWith, ({ file }) => file)].filter(([, groups]) =>
+    !new Set(behind).isSubsetOf(new Set(groups.flatMap(({ members }) => members)))
+  ).map(([file]) => file);
+  if (files.length === 0) return undefined;
+  return advise`The version came with a new ${
+    listNames(files)
+  }. To finish, roll it out to each group of hosts with that ` +
+    "group's own copy, or with `-keep-files` if they don't need one.";
 }
 
 function releaseEvidence({ lastRelease }: Deployment, isNewHost: boolean, hasLostLeader: boolean): string[] {

@@ -20,6 +20,8 @@ export default defineCommand({
     "Shows which version each host runs. For each event name and host, the command lists the payload and " +
     "result from the last time a handler ran. A handler can be triggered by a rollout, a plain event or a " +
     "catch-up. In a catch-up, a host handles a retained event that it missed.",
+    "If an event has secrets, the command also lists each host's secrets, with who sent them and to whom. It marks " +
+    "a host that is waiting for a secret or has missed one. It never shows a secret's content.",
     "The command queries every member, and reports those that don't answer or cannot report deployments, such as HashiCorp's agents.",
   ],
   flags: [
@@ -28,6 +30,7 @@ export default defineCommand({
       "bool",
       "",
       "Also show earlier payloads for this event name. If a release was rolled back, show why it failed. " +
+        "If the event has secrets, show each version as PAYLOAD@ID, which 'serf rollback' restores along with its secrets. " +
         "Each host keeps its last 20 runs.",
     ),
     flag(
@@ -86,7 +89,7 @@ async function list(
   const details = withHistory
     ? deployed.deployments.flatMap((each) => takenBackLines(each, paintFor(platform)))
     : [];
-  for (const line of [...deployedLines(deployed), ...details]) ui.out(`${line}\n`);
+  for (const line of [...deployedLines(deployed, withHistory), ...details]) ui.out(`${line}\n`);
 }
 
 async function printLog(

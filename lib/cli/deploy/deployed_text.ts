@@ -6,6 +6,7 @@ import { absentTexts } from "../../deploy/model/outcome.ts";
 import type { RolloutView } from "../../deploy/model/progress.ts";
 import { runText, takenBackText, versionText } from "../../deploy/model/run_text.ts";
 import { listNames } from "../../base/human_text.ts";
+import { needsAttention, secretRows } from "../../report/secret_rows.ts";
 import { columnize, nameCell } from "../output.ts";
 import type { Paint } from "../paint.ts";
 import { outputLines } from "./rollout_text.ts";
@@ -13,9 +14,14 @@ import { outputLines } from "./rollout_text.ts";
 /** The maximum number of host names in a row, so that a large fleet fits on one screen. */
 const NAMED_MAX = 4;
 
-export function deployedLines(deployed: Deployed): string[] {
+/** The maximum number of rows for one event's secrets. */
+const SECRET_ROWS_MAX = 24;
+
+export function deployedLines(deployed: Deployed, withHistory = false): string[] {
   const { deployments, rollouts, cut } = deployed;
-  const rows = deployments.flatMap(rowsOf).map((cells) => cells.map(nameCell).join("|"));
+  const rows = deployments.flatMap((each) => rowsOf(withHistory ? withIds(each) : each)).map((cells) =>
+    cells.map(nameCell).join("|")
+  );
   return [
     ...rows.length > 0 ? [columnize(rows)] : [],
     ...[
@@ -25,6 +31,34 @@ export function deployedLines(deployed: Deployed): string[] {
         ? [`Some event names on ${listNames(cut)} are not shown. To see one, run 'serf deployed NAME'`]
         : [],
     ].map((line) => printableLine(line)),
+    ...deployments.flatMap(secretLines),
+  ];
+}
+
+/** Only `serf rollback NAME PAYLOAD@ID` restores a build with its secrets, so users need the ID of every build. */
+function withIds(deployment: Deployment): Deployment {
+  if (deployment.secrets === undefined) return deployment;
+  const runs = deployment.runs.map((run) =>
+    run.files ? { ...run, label: `${run.version}@${run.files}` } : run
+  );
+  return { ...deployment, runs };
+}
+
+/** The rows are indented, so that a script which looks for an event's name finds only its versions. */
+function secretLines({ name, secrets = [] }: Deployment): string[] {
+  const all = secretRows(secrets);
+  if (all.length === 0) return [];
+  const rows = all.slice(0, SECRET_ROWS_MAX);
+  // The text is added afterwards, because a tag filter can contain the `|` that separates columns.
+  const heads = columnize(
+    rows.map(({ file, members }) => `${nameCell(file)}|${nameCell(membersText(members))}|-`),
+  );
+  return [
+    "",
+    printableLine(`Secrets of ${name}:`),
+    ...heads.split("\n").map((head, index) => `  ${head.slice(0, -1)}${printableLine(rows[index]!.text)}`),
+    ...all.length > rows.length ? ["  To see the others, use -format=json"] : [],
+    ...all.some(needsAttention) ? ["Run 'serf doctor' to see how to update these hosts"] : [],
   ];
 }
 

@@ -1,6 +1,7 @@
 /** Schemas for the replies that tell clients which application versions are deployed. See deploy.md. */
 import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { SECRET_GROUP } from "../../report/secrets.ts";
 import { RESULT } from "./phases.ts";
 import { LABEL, ROLLOUT_VIEW, VERSION, VERSION_FIELDS } from "./progress.ts";
 
@@ -28,13 +29,8 @@ export const RUN_FIELDS = {
     "True if the run failed before any handler started, so the host kept its version. Otherwise missing.",
   ),
 };
-export const RUN_SUMMARY = objectOf(RUN_FIELDS, [
-  "version",
-  "payload",
-  "files",
-  "failedAgeMs",
-  "hasNotBegun",
-]);
+export const RUN_OPTIONAL = ["version", "payload", "files", "failedAgeMs", "hasNotBegun"] as const;
+const RUN_SUMMARY = objectOf(RUN_FIELDS, RUN_OPTIONAL);
 export type RunSummary = Of<typeof RUN_SUMMARY>;
 
 /**
@@ -54,7 +50,8 @@ const RUN_GROUP = objectOf({
     "Only when earlier runs are requested: true if no live host has its files any more. Otherwise missing.",
   ),
   label: LABEL,
-}, ["version", "payload", "files", "label", "failedAgeMs", "hasNotBegun", "isTakenBack", "areFilesGone"]);
+  build: described(TEXT, "Only if its set contains a secret: an ID for all sets with the same other files."),
+}, [...RUN_OPTIONAL, "label", "isTakenBack", "areFilesGone", "build"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
 
 /** How a release's rollout ended. `cut` means that the leader restarted and did not resume the rollout. */
@@ -98,7 +95,8 @@ const DEPLOYMENT = objectOf({
   catchingUp: described(NAMES, "The hosts that have a handler with 'retained'."),
   withoutRun: described(NAMES, "The hosts with a 'retained' handler that have not run it yet."),
   lastRelease: described(LAST_RELEASE, "Missing if no member has a record of a release."),
-}, ["retained", "lastRelease"]);
+  secrets: described(listOf(SECRET_GROUP), "The live hosts' secrets. Missing if the event never had any."),
+}, ["retained", "lastRelease", "secrets"]);
 export type Deployment = Of<typeof DEPLOYMENT>;
 
 export const DEPLOYED = objectOf({

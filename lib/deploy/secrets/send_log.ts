@@ -11,18 +11,18 @@ const STANDING_KEPT = 4;
 const FAILED_KEPT = 4;
 
 export class SendLog {
-  readonly #extras: ExtraFile;
+  readonly #extras: ExtraFile | undefined;
   readonly #usedBy: (name: string) => ReadonlySet<string>;
   readonly #byName = new Map<string, Map<string, Send>>();
   readonly #changes = new Map<string, number>();
   #length = 0;
 
   /** @param usedBy returns the IDs of the sends that this host's runs have used. */
-  constructor(extras: ExtraFile, usedBy: (name: string) => ReadonlySet<string>) {
+  constructor(extras: ExtraFile | undefined, usedBy: (name: string) => ReadonlySet<string>) {
     this.#extras = extras;
     this.#usedBy = usedBy;
-    for (const key of extras.keys(PREFIX)) {
-      const send = extras.get(key, SEND);
+    for (const key of extras?.keys(PREFIX) ?? []) {
+      const send = extras?.get(key, SEND);
       if (send !== undefined) this.#put(key.slice(keyOf("", send.id).length), send.id, send);
     }
   }
@@ -67,7 +67,7 @@ export class SendLog {
     for (const [id, known] of before) {
       const send = this.#byName.get(name)!.get(id);
       if (send === known) continue;
-      this.#extras.set(keyOf(name, id), toStored(SEND, send));
+      this.#extras?.set(keyOf(name, id), toStored(SEND, send));
       this.#changes.set(name, this.changesOf(name) + 1);
     }
   }

@@ -27,7 +27,8 @@ export async function findDefaultFiles(
   hasFailingService: boolean,
 ): Promise<DefaultFiles> {
   const withFiles = deployments.filter(({ runs }) => runs.some(({ files }) => files));
-  const isUneven = ({ runs }: Deployment) => runs.length > 1 || runs[0]!.state !== "ok";
+  const isUneven = ({ runs, secrets = [] }: Deployment) =>
+    runs.length > 1 || [...runs, ...secrets].some(({ state }) => state !== "ok" && state !== "current");
   const wanted = [
     ...withFiles.filter(isUneven),
     ...withFiles.filter((each) => hasFailingService && !isUneven(each)),

@@ -15,6 +15,7 @@ import type { HostState } from "../host/host_state.ts";
 import { versionIn } from "../../retained/entry.ts";
 import { isGoodRun } from "../model/release.ts";
 import { begunRuns, isSameVersion } from "../records/record.ts";
+import { mayHideSecret } from "../secrets/migration.ts";
 
 /** Maximum number of event names in a report, and of services per name. */
 const NAMES_MAX = 16;
@@ -35,6 +36,7 @@ export class HostReport {
 
   get installations(): Installation[] {
     const names = this.#names;
+    const { secrets } = this.#host.files;
     // A handler without `services` checks every service. However, if another handler drains or lists services, the
     // unscoped handler probably deploys something else, such as a message of the day.
     const isAnyScoped = names.some((name) => this.#state.handlersOf(name).some(isScoped));
@@ -49,6 +51,8 @@ export class HostReport {
         takesFiles: handlers.some(({ files }) => files),
         hasWayBack: this.#hasRollbackTarget(name),
         ...failure && { failure },
+        ...last?.files && !secrets.listedBy(name) && mayHideSecret(last.files, secrets.filesOf(name)) &&
+          { needsSecretsKey: true },
         ...last?.state === "ok" && { succeededAtMs: last.changedAtMs },
       };
     });

@@ -4,12 +4,14 @@
  */
 import { advise } from "../advice.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
+import { sentText } from "../../report/secret_rows.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { durationText, listNames } from "../../base/human_text.ts";
 import { type HostFault, installationOn, isDiskFull, lacksRoom, precedesRun } from "./host_faults.ts";
 import { suspectChange } from "./last_change.ts";
 import { processAdvice, processOf } from "./process_remedy.ts";
-import { repairCommand, retainedCommand } from "./repair_command.ts";
+import { nodeFlag, repairCommand, retainedCommand } from "./repair_command.ts";
+import { keyAdvice, lacksSecretsKey, suspectSecret, UNDO_SECRET } from "./secret_remedy.ts";
 import { isReleaseAtFault, type Spread, spreadOf } from "./spread.ts";
 import { runsOn } from "./surveyed.ts";
 import { hasRecoveredWithOthers, haveFailedTogether } from "./timing.ts";
@@ -28,11 +30,11 @@ const SLOW_START_MS_MAX = 15 * MINUTE_MS;
 
 export interface Remedy {
   /** `shared` means a dependency of all copies. `unknown` means that the evidence is inconclusive. */
-  readonly culprit: "release" | "shared" | "host" | "unknown";
+  readonly culprit: "release" | "secret" | "shared" | "host" | "unknown";
   /** Why this remedy was chosen, in complete sentences. */
   readonly reasons: readonly string[];
   readonly advice: string;
-  /** For a release or a shared cause: all failing hosts, including any that were not queried. */
+  /** For a release, a secret or a shared cause: all failing hosts, including any that were not queried. */
   readonly members?: readonly string[];
 }
 
@@ -42,6 +44,7 @@ type Rule = (fault: HostFault, spread: Spread, facts: ReportIndex) => Remedy | u
 const RULES: readonly Rule[] = [
   stoppedProcess,
   fullDisk,
+  unlistedSecret,
   notBegun,
   endedOutage,
   slowStart,
@@ -49,6 +52,7 @@ const RULES: readonly Rule[] = [
   killedProcess,
   changedHost,
   brokenBefore,
+  badSecret,
   sharedCause,
   toldProcess,
   firstToFail,
@@ -79,6 +83,17 @@ function fullDisk(fault: HostFault): Remedy | undefined {
     reasons: [`${report.name} has only ${Math.floor(report.freeBytes! / 1e6)} MB free on its disk.`],
     advice: roomAdvice(fault),
   };
+}
+
+/** Repeating the rollout would send its secrets again, which were meant for other hosts. */
+function unlistedSecret({ report, run, deployment }: HostFault): Remedy | undefined {
+  if (run === undefined || !lacksSecretsKey(run)) return undefined;
+  const refused = deployment?.runs.find(({ version }) => version === run.details!.version);
+  const command = refused?.command([nodeFlag(report.name)]);
+  const next = command === undefined
+    ? "Then roll out that version to this host with `-node`, without sending a secret."
+    : advise`Then run \`${command}\`.`;
+  return { culprit: "host", reasons: [], advice: `${keyAdvice(run.name, [report.name])} ${next}` };
 }
 
 function notBegun(fault: HostFault): Remedy | undefined {
@@ -178,6 +193,19 @@ function brokenBefore(fault: HostFault, { same, other }: Spread): Remedy | undef
     ],
     // The run replaced the application's process, so the earlier problem may be gone and this may be a new one.
     advice: hostAdvice(fault) + (processOf(fault.checks) === undefined ? "" : logAlternative(fault)),
+  };
+}
+
+function badSecret(fault: HostFault, spread: Spread): Remedy | undefined {
+  const secret = suspectSecret(fault, spread);
+  if (secret === undefined) return undefined;
+  const { file, members, sent } = secret;
+  return {
+    culprit: "secret",
+    reasons: [`${file} was ${sentText(sent!)}, and no host is serving with it.`],
+    advice: advise`${UNDO_SECRET} ${file}: \`${rollbackCommand(fault.deployment!.name)}\`. ` +
+      "If the secret is right, fix the host or its dependencies, and repeat that rollout.",
+    members: [...spread.same.failing, ...spread.other.failing].filter((member) => members.includes(member)),
   };
 }
 

@@ -20,9 +20,14 @@ export function repairCommand(fault: HostFault): string | undefined {
   const catchesUp = catchingUp.includes(member);
   // Only a handler with `retained` is known to be safe to run again.
   if (run === undefined) return catchesUp ? own.command([`-node=${node}`]) : undefined;
+  // The command names no file, so it would go back to the earlier secret.
+  if (deployment.secrets?.some(({ state, members }) => state === "trying" && members.includes(member))) {
+    return undefined;
+  }
   if (release === undefined || release.isTakenBack || !own.isLastRelease) return retainedCommand(fault);
   if (release.isRetained || release.isSelection !== false) return own.command([`-node=${node}`]);
-  return catchesUp ? own.command(["-skip-current", "-retain"]) : undefined;
+  const isUnfinished = deployment.secrets?.some(({ sent }) => sent?.isUnfinished);
+  return catchesUp && !isUnfinished ? own.command(["-skip-current", "-retain"]) : undefined;
 }
 
 /**
@@ -40,6 +45,10 @@ export function retainedCommand(fault: HostFault): string | undefined {
   const payload = repeat.slice(`serf rollout -node=${node} ${end}${word} `.length);
   const hasFlag = end === "" && [name, payload].some((operand) => /^'?-/.test(operand));
   return !hasFlag && (payload === "" || SHELL_WORD.test(payload)) ? repeat : undefined;
+}
+
+export function nodeFlag(member: string): string {
+  return `-node=${shellWord(member) ?? "NAME"}`;
 }
 
 /** The command specifies only the payload, and a later rollout may have used the same payload with different files. */

@@ -8,7 +8,7 @@ import { checksOn, hasJustRecovered, servicesOf, unprovenHosts } from "./timing.
 /** A release that is failing everywhere is blamed if the failure began within this time of the release. */
 export const FRESH_RELEASE_MS = 3_600_000;
 /** The reports and the survey are collected a few seconds apart. */
-const SURVEY_MS = 10_000;
+export const SURVEY_MS = 10_000;
 
 interface Hosts {
   readonly serving: readonly string[];

@@ -5,9 +5,11 @@
  * - host_faults.ts groups related symptoms.
  * - last_change.ts identifies what changed before the failure.
  * - spread.ts and timing.ts compare hosts.
+ * - secret_remedy.ts finds out whether a secret is to blame.
  * - remedy.ts chooses the advice.
  * - fault_text.ts formats the result.
  */
+import type { SecretGroup } from "../../report/secrets.ts";
 
 export interface SurveyedRelease {
   readonly version: string;
@@ -25,11 +27,12 @@ export interface SurveyedRelease {
 export interface SurveyedRuns {
   readonly members: readonly string[];
   readonly version: string;
-  /** The file set ID, or "" if there are no files. */
+  /** The file set ID, or "" if there are no files. Sets that differ only in a secret have the same ID here. */
   readonly files: string;
   readonly state: string;
   /** True if this is the version of the latest release. */
   readonly isLastRelease: boolean;
+  readonly isRetained?: boolean;
   /**
    * Builds the command that rolls out this version.
    * @returns undefined if the version cannot be expressed on a command line, or the command might install other files.
@@ -50,6 +53,8 @@ export interface SurveyedDeployment {
   readonly defaultFiles: string | undefined;
   /** The hosts that have a handler with `retained`. */
   readonly catchingUp: readonly string[];
+  readonly secrets?: readonly SecretGroup[];
+  readonly isRollingOut?: boolean;
 }
 
 export function runsOn(deployment: SurveyedDeployment | undefined, member: string): SurveyedRuns | undefined {

@@ -39,7 +39,7 @@ export function brokenServices(facts: ReportIndex): Finding[] {
   const single = faults.filter((fault) => !down.some((service) => isAbout(fault, service)));
   const ofOneCause = Map.groupBy(
     single,
-    (fault) => ["release", "shared"].includes(fault.remedy.culprit) ? fault.deployment : fault,
+    (fault) => ["release", "secret", "shared"].includes(fault.remedy.culprit) ? fault.deployment : fault,
   );
   const blamed = new Set(faults.flatMap(({ remedy }) => remedy.members ?? []));
   const isUntold = (member: string) => facts.reportOf(member) === undefined && !blamed.has(member);
@@ -63,7 +63,7 @@ function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Jud
   }).map((fault) => ({ ...fault, remedy: takenPortRemedy(facts, fault) ?? remedyFor(facts, fault) }));
 }
 
-/** @param same a single failure, or all failures caused by one release or shared dependency. */
+/** @param same a single failure, or all failures caused by one release, secret or shared dependency. */
 function faultFinding(facts: ReportIndex, same: readonly Judged[]): Finding {
   const first = same.find(headlineRun) ?? same.find((fault) => !flaps(fault)) ?? same[0]!;
   const { remedy } = first;
@@ -90,7 +90,7 @@ function outageFinding(facts: ReportIndex, service: ServiceState, faults: readon
   );
   const [reason, ...others] = new Set(checks.map(({ reason }) => withoutStop(reason)));
   const isOneReason = reason !== undefined && others.length === 0;
-  const decisive = faults.find(({ remedy }) => remedy.culprit === "release") ??
+  const decisive = faults.find(({ remedy }) => remedy.culprit === "release" || remedy.culprit === "secret") ??
     faults.find(({ remedy }) => remedy.culprit === "shared") ??
     faults.find(({ remedy }) => remedy.culprit === "host") ?? (members.length === 1 ? faults[0] : undefined);
   const news = faults.filter((fault) => !isOneReason || !reasonOf(fault).includes(reason));
@@ -118,7 +118,7 @@ function outageFinding(facts: ReportIndex, service: ServiceState, faults: readon
 
 /** The release is named only if the advice is about it. */
 function reasonsFor({ remedy: { culprit, reasons, advice }, deployment }: Judged): string[] {
-  const isAboutRelease = culprit === "release" || advice.includes("`serf rollback");
+  const isAboutRelease = culprit === "release" || culprit !== "secret" && advice.includes("`serf rollback");
   return [...isAboutRelease ? releaseTexts(deployment) : [], ...reasons];
 }
 

@@ -2,10 +2,11 @@
  * Finds hosts that cannot download the files they need to catch up on a deployment. Also finds files that no longer
  * exist on any host.
  */
-import { NO_FILE_SOURCE } from "../../base/recognized_texts.ts";
+import { NO_FILE_SOURCE, NO_SECRET_SOURCE } from "../../base/recognized_texts.ts";
 import { advise } from "../advice.ts";
 import { installationOn } from "../causes/host_faults.ts";
 import type { Finding, Remark } from "../finding.ts";
+import type { AwaitedReport } from "../../report/deployments.ts";
 import type { KeptSet } from "../../report/installations.ts";
 import type { AgentReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";
@@ -21,9 +22,14 @@ interface LostSet extends KeptSet {
   readonly text: string;
 }
 
+/** A host that the survey shows to be waiting for a secret has its own finding. */
 export function missingFiles(facts: ReportIndex): Finding[] {
+  const isTold = (member: string, { name, failure }: AwaitedReport) =>
+    failure.startsWith(NO_SECRET_SOURCE) &&
+    facts.facts.deployments?.find((each) => each.name === name)?.secrets
+      ?.some(({ state, members }) => state === "waiting" && members.includes(member));
   return facts.reports.flatMap(({ name: member, writtenAtMs, awaitedFiles = [] }) =>
-    awaitedFiles.map(({ name, atMs, failure }): Finding => ({
+    awaitedFiles.filter((each) => !isTold(member, each)).map(({ name, atMs, failure }): Finding => ({
       code: "files-missing",
       severity: "warning",
       text: `${facts.describe(member)} lacks the files of the retained event \`${name}\`: ${
@@ -41,6 +47,9 @@ export function missingFiles(facts: ReportIndex): Finding[] {
 }
 
 function awaitedAdvice(member: string, failure: string): string {
+  if (failure.startsWith(NO_SECRET_SOURCE)) {
+    return advise`Start a host that has the secret, or send ${member} its own copy with \`-node\` and \`-file\`.`;
+  }
   return failure.startsWith(NO_FILE_SOURCE)
     ? "Start a host that has the files, or roll out again with `-retain -file`. If you restored this host from a " +
       'backup, follow "Restore an application\'s only host" in docs/backup.md.'

@@ -47,7 +47,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     plan.wayBack.to.payload plan.wayBack.running plan.fallback.version plan.fallback.payload
     plan.wayBack.others.version plan.wayBack.others.files plan.wayBack.others.payload
     plan.wayBack.others.label plan.wayBack.others.members plan.wayBack.stranded plan.wayBack.broken
-    plan.wayBack.withheld.member plan.wayBack.withheld.failure plan.wayBack.spared
+    plan.withoutSecret plan.secrets
     plan.wayBack.present.version plan.wayBack.present.members plan.fallback.others plan.wayBack.advice
     plan.label plan.fallback.label plan.wayBack.changedFiles plan.kept.from plan.kept.names
     plan.retentionObstacle plan.wayBack.valueFault end.valueFault
@@ -64,7 +64,9 @@ const HARMLESS: Readonly<Record<string, string>> = {
     deployments.lastRelease.version deployments.lastRelease.files deployments.lastRelease.by
     deployments.lastRelease.from deployments.lastRelease.label deployments.lastRelease.failedRun.member
     rollouts.label rollouts.autoRollback.version rollouts.autoRollback.end.summary
-    rollouts.autoRollback.end.fault rollouts.sending.lacking.member starting down silent older cut`,
+    rollouts.autoRollback.end.fault rollouts.sending.lacking.member starting down silent older cut
+    deployments.runs.build deployments.secrets.file deployments.secrets.members deployments.secrets.sent.to
+    deployments.secrets.sent.by deployments.secrets.sent.from deployments.secrets.sent.version`,
   "retained": `values.name values.payload values.from`,
   "/v1/members": `members.name members.address members.seenFrom members.reason members.tags
     members.copies.service members.copies.value members.version members.accusers.name
