@@ -300,6 +300,7 @@ export class Deployments implements RunAdmitter {
     const backup = backupOf(record);
     if (backup !== undefined) this.#options.handlers.backups?.append(backup);
     if (record.runs.some(({ files, secrets }) => files || secrets)) this.files.sets?.saveMarker();
+    this.files.secrets.onRecord(record);
     this.#cluster.order.observeStamp(record.name, newestRevision(record)?.stamp);
   }
 

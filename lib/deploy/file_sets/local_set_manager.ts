@@ -102,10 +102,10 @@ export class LocalSetManager {
         isReady: () => this.#isReady,
         hasWhole: (set) => this.#hasWhole(set),
         keyOf: (set, file) => this.#keyOf(set, file),
-        retainedStamp: (name, { id }) =>
-          this.#retainedSet(name)?.id === id
-            ? options.retained.table.valueOf(name)!.revision.stamp
-            : undefined,
+        retained: (name) => {
+          const set = this.#retainedSet(name);
+          return set && { set, stamp: options.retained.table.valueOf(name)!.revision.stamp };
+        },
       },
     });
     this.#retention = new SetRetention({
@@ -412,7 +412,7 @@ export class LocalSetManager {
       : set.origins?.files.find(({ name }) => name === file)?.key;
   }
 
-  #retainedSet(name: string): FileSet | undefined {
+  #retainedSet(name: string): SentSet | undefined {
     const value = this.#options.retained.table.valueOf(name);
     return value && unlessEmpty(this.#setAt(name, value.revision));
   }

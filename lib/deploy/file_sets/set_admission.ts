@@ -1,5 +1,6 @@
 /** Finds the version's files and the secrets for a run on this host. See files.md for the rules. */
 import { SIGNATURE_FILE } from "../../app_contract/file_names.ts";
+import { MAY_BE_SECRET } from "../../base/recognized_texts.ts";
 import { versionIn } from "../../retained/entry.ts";
 import { isOrdered, originOf } from "../../retained/revision.ts";
 import { rolloutCommandOrPattern, selectionFlags } from "../model/advised_command.ts";
@@ -89,6 +90,7 @@ export async function admit(local: AdmissionHost, request: RunRequest): Promise<
   local.secrets.log.add(
     name,
     command?.sends.filter(({ id }) => secrets.some(({ send }) => send === id)) ?? [],
+    true,
   );
   return {
     set,
@@ -148,7 +150,7 @@ function checkUnlisted(
   const hasSeveral = set.files.filter(({ name }) => name !== SIGNATURE_FILE && !secrets.has(name)).length > 1;
   if (isEvent && own && hasSeveral || [set, own].some((each) => each && mayHideSecret(each, secrets))) {
     throw new RefusedFiles(
-      `${versionText(versionIn(request))} has several files, and one may be a secret. ${UNLISTED_ADVICE}`,
+      `${versionText(versionIn(request))} has several files, ${MAY_BE_SECRET}. ${UNLISTED_ADVICE}`,
     );
   }
 }

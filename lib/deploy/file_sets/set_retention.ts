@@ -57,14 +57,11 @@ export class SetRetention {
     for (const name of names) {
       const uses = usesOf(records.markedRuns(name));
       const retainedSet = this.#host.retainedSet(name);
-      if (uses.length === 0 && retainedSet === undefined || this.#hasExpired(name, uses)) continue;
       const versions = keptSets(uses, versionsKept);
       const secrets = this.#host.secretSets(name, versions);
-      required.push(
-        ...requiredSets(uses),
-        ...retainedSet === undefined ? [] : [retainedSet],
-        ...secrets.required,
-      );
+      const needed = [...requiredSets(uses), ...retainedSet ? [retainedSet] : [], ...secrets.required];
+      if (needed.length === 0 || this.#hasExpired(name, uses)) continue;
+      required.push(...needed);
       spare.push(...versions.map(({ digest }) => uses.findLast(({ set }) => set.digest === digest)!));
       spareSecrets.push(...secrets.spare);
     }

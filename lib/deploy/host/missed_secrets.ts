@@ -79,13 +79,12 @@ export class MissedSecrets {
   async #check(name: string, watch: Watch): Promise<void> {
     const { clock, files, records } = this.#host;
     const isWatched = () => this.#watches.get(name) === watch;
-    const changes = files.secrets.log.changesOf(name);
     const hasRun = begunRuns(records.of(name)).length > 0;
     const choice = hasRun && !this.#owner.isBusy(name)
       ? await files.presentSecrets(name, watch.isDue ? REPEATED_MAX : 8)
       : undefined;
     if (!isWatched()) return;
-    watch.isDue ||= files.secrets.log.changesOf(name) !== changes;
+    if (files.secrets.log.takeLateNews(name)) watch.isDue = true;
     const isSettled = choice !== undefined && choice.awaited.length === 0 && !this.#owner.isBusy(name);
     const { runs } = records.of(name);
     const last = begunRuns({ runs }).at(-1);

@@ -1,5 +1,6 @@
 /** The messages about secrets that both leaders and hosts show. */
 import { listNames } from "../../base/human_text.ts";
+import { NO_SECRET_SOURCE } from "../../base/recognized_texts.ts";
 import { fileFlags, rolloutCommandOrPattern, selectionFlags } from "./advised_command.ts";
 import type { Version } from "./progress.ts";
 
@@ -23,6 +24,6 @@ export function sendingCommand(
 
 export function awaitedText(files: readonly string[], who: string, command: string): string {
   const drop = fileFlags(files, []).join(" ");
-  return `no live host has a copy of ${listNames(files)} that was sent to ${who}. ` +
+  return `${NO_SECRET_SOURCE} ${listNames(files)} that was sent to ${who}. ` +
     `To send one, run \`${command}\`. If none is needed there, use ${drop} instead`;
 }

@@ -1,5 +1,6 @@
 /** Keeps this member's part of the secrets: stores the sends, answers other members, and knows which copies to keep. */
 import { ENV_FILE } from "../../app_contract/file_names.ts";
+import { listOf, toStored } from "../../base/schema.ts";
 import type { Tags } from "../../checks/check_spec.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { fitting } from "../../peers/peer_calls.ts";
@@ -13,13 +14,14 @@ import {
   DROPPED,
   hashesIn,
   isByName,
-  type SecretCopy,
-  type SecretRun,
+  SECRET_USE,
+  type SecretUse,
   type Send,
   shortHash,
 } from "../model/sends.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
+import type { NameRecord } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import {
   type HostSecrets,
@@ -36,6 +38,8 @@ import { SendLog } from "./send_log.ts";
 /** With the sends, the runs and the copies must fit in one reply. */
 const LIST_BYTES_MAX = 10_000;
 const FILE_NAMES_MAX = 64;
+const SAVED_PREFIX = "secrets of ";
+const SAVED = listOf(SECRET_USE);
 /** How many combinations of secrets a host keeps, including the present one. */
 const ROTATIONS_KEPT = 4;
 
@@ -46,8 +50,8 @@ export interface SecretStore {
   hasWhole(set: FileSet): boolean;
   /** Undefined if the set's content is no longer known. */
   keyOf(set: SentSet, file: string): string | undefined;
-  /** The stamp of the retained value, if that has this set. */
-  retainedStamp(name: string, set: FileSet): number | undefined;
+  /** The retained value's set, if this host knows it, and the value's stamp. */
+  retained(name: string): { readonly set: SentSet; readonly stamp: number } | undefined;
 }
 
 export interface LocalSecretsOptions {
@@ -74,7 +78,7 @@ export class LocalSecrets {
     calls.serve(RECORD_SENDS, ({ name, sends }) => {
       if (!isValidName(name)) return {};
       for (const { stamp } of sends) order.observeStamp(name, stamp);
-      this.log.add(name, sends);
+      this.log.add(name, sends, true);
       void extras.save();
       return {};
     });
@@ -109,9 +113,18 @@ export class LocalSecrets {
     );
     const ofVersions = versions.map(({ id }) => successes.findLast(({ files }) => files === id));
     return {
-      required: [runs.at(-1), successes.at(-1)].flatMap(setsOf),
+      required: [
+        ...[runs.at(-1), successes.at(-1)].flatMap(setsOf),
+        ...this.#saved(name).flatMap(({ set }) => set ?? []),
+      ],
       spare: [...[...distinct.values()].slice(0, ROTATIONS_KEPT).flat(), ...ofVersions.flatMap(setsOf)],
     };
+  }
+
+  /** Saves the secrets that last worked apart from the record, which a restore from a backup may leave out. */
+  onRecord({ name, runs }: NameRecord): void {
+    const success = runs.findLast(({ state }) => state === "ok");
+    if (success) this.#options.extras.set(SAVED_PREFIX + name, toStored(SAVED, success.secrets));
   }
 
   /**
@@ -135,6 +148,15 @@ export class LocalSecrets {
     }
   }
 
+  /** What {@linkcode onRecord} saved. A backup from before 3.0.0 has the secrets in the retained set instead. */
+  #saved(name: string): readonly SecretUse[] {
+    const { extras, store } = this.#options;
+    const set = store.retained(name)?.set;
+    return extras.get(SAVED_PREFIX + name, SAVED) ??
+      [...this.filesOf(name)].filter((file) => set && hasFile(set, file))
+        .map((file) => ({ file, key: store.keyOf(set!, file) ?? DROPPED, send: "", set: set! }));
+  }
+
   #oldRun(name: string, { recorded, revision, intent, state, by, from }: MarkedRun, file: string): OldRun {
     const { records, store } = this.#options;
     const set = recorded.files!;
@@ -148,7 +170,7 @@ export class LocalSecrets {
       stamp,
       currentStamp: recorded.currentAt?.stamp ?? stamp,
       isOk: state === "ok",
-      retainedStamp: store.retainedStamp(name, set),
+      retainedStamp: store.retained(name)?.set.id === set.id ? store.retained(name)!.stamp : undefined,
       rolledBack: rollback && { ...rollback.hosts && { nodes: rollback.hosts } },
       sender: { by, from, atMs: recorded.atMs },
     };
@@ -182,15 +204,18 @@ export class LocalSecrets {
   #describe(name: string): HostSecrets {
     const { cluster, records, store, checkTags } = this.#options;
     const marked = records.markedRuns(name).toReversed();
-    const runs = marked.map(({ version = "", files = "", revision, state, recorded }): SecretRun => ({
-      version,
-      files,
-      stamp: revision?.stamp ?? 0,
-      isOk: state === "ok",
-      secrets: recorded.secrets?.map(({ file, key, send }) => ({ file, key, send })) ?? [],
-    }));
-    const copies = marked.flatMap(({ recorded }) => recorded.secrets ?? [])
-      .flatMap(({ file, key, set }): SecretCopy | [] => set && store.hasWhole(set) ? { file, key, set } : []);
+    const isWhole = ({ set }: SecretUse) => set !== undefined && store.hasWhole(set);
+    // Without a record, nothing shows that these worked here. They count only if they were sent to this host.
+    const restored = marked.length > 0 ? [] : this.#saved(name).filter(isWhole);
+    const used = [
+      ...marked.map(({ version = "", files = "", revision, state, recorded: { secrets = [] } }) => (
+        { version, files, stamp: revision?.stamp ?? 0, isOk: state === "ok", secrets }
+      )),
+      ...restored.length > 0 ? [{ version: "", files: "", stamp: 0, isOk: false, secrets: restored }] : [],
+    ];
+    const runs = used.map((run) => ({ ...run, secrets: run.secrets.map(({ set: _, ...use }) => use) }));
+    const copies = used.flatMap(({ secrets }) => secrets.filter(isWhole))
+      .map(({ file, key, set }) => ({ file, key, set: set! }));
     const names = marked.flatMap(({ recorded }) => recorded.files?.files.map((file) => file.name) ?? []);
     const listed = this.listedBy(name);
     return {

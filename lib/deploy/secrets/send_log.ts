@@ -11,18 +11,19 @@ const STANDING_KEPT = 4;
 const FAILED_KEPT = 4;
 
 export class SendLog {
-  readonly #extras: ExtraFile | undefined;
+  readonly #extras: ExtraFile;
   readonly #usedBy: (name: string) => ReadonlySet<string>;
   readonly #byName = new Map<string, Map<string, Send>>();
   readonly #changes = new Map<string, number>();
+  readonly #late = new Set<string>();
   #length = 0;
 
   /** @param usedBy returns the IDs of the sends that this host's runs have used. */
-  constructor(extras: ExtraFile | undefined, usedBy: (name: string) => ReadonlySet<string>) {
+  constructor(extras: ExtraFile, usedBy: (name: string) => ReadonlySet<string>) {
     this.#extras = extras;
     this.#usedBy = usedBy;
-    for (const key of extras?.keys(PREFIX) ?? []) {
-      const send = extras?.get(key, SEND);
+    for (const key of extras.keys(PREFIX)) {
+      const send = extras.get(key, SEND);
       if (send !== undefined) this.#put(key.slice(keyOf("", send.id).length), send.id, send);
     }
   }
@@ -45,7 +46,12 @@ export class SendLog {
     return this.#changes.get(name) ?? 0;
   }
 
-  add(name: string, sends: readonly Send[]): void {
+  /** True once after this member has learned something about the event other than from the leader's announcement. */
+  takeLateNews(name: string): boolean {
+    return this.#late.delete(name);
+  }
+
+  add(name: string, sends: readonly Send[], isAnnounced = false): void {
     const before = new Map<string, Send | undefined>();
     for (const told of sends) {
       const known = this.#byName.get(name)?.get(told.id);
@@ -67,8 +73,9 @@ export class SendLog {
     for (const [id, known] of before) {
       const send = this.#byName.get(name)!.get(id);
       if (send === known) continue;
-      this.#extras?.set(keyOf(name, id), toStored(SEND, send));
+      this.#extras.set(keyOf(name, id), toStored(SEND, send));
       this.#changes.set(name, this.changesOf(name) + 1);
+      if (!isAnnounced) this.#late.add(name);
     }
   }
 

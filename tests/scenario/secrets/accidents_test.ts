@@ -22,3 +22,12 @@ Deno.test("each group keeps its secret after a power cut of the whole cluster", 
   site.world.host("lb").start();
   await play(site, "up p1 s1; v2 app=a2", "p1=v2[a2+P2] s1=v2[a2+S1] exit 0");
 });
+
+Deno.test("an only host that is restored without its records installs the retained version with its secret", async () => {
+  const site = await Site.play("hosts p1; v1 R app=a1 env=E1; v2 app=a2; v2 env=E2");
+  const host = site.world.host("p1");
+  for (const suffix of [".deployed", ".events"]) host.loseFile(`/s${suffix}`);
+  const count = host.runs.length;
+  await play(site, "up p1", "p1=v2[a2+E2] exit 0");
+  equal(host.runs.length, count + 1);
+});
