@@ -18,7 +18,7 @@ import type { DiskWatch } from "../support/disk_watch.ts";
 import { makePrivate, privateFiles, roleOfEveryUser } from "./file_modes.ts";
 import { type DeployFiles, type MemberFiles, withMemberFiles } from "./member_files.ts";
 import { HostIdentity } from "./host_identity.ts";
-import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
+import { keyringSaver, readKeyringFile } from "./keyring_file.ts";
 import { createKeyring } from "./gossip_keys.ts";
 import { removeRotatedKeys, RotatedKeys } from "./rotated_keys.ts";
 import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts";
@@ -95,7 +95,7 @@ export async function startSerf(
             isFromImage,
             metrics,
             saveKeys: rotatedKeys === undefined
-              ? keySaver(config, platform, disk)
+              ? keyringSaver(config.keyringFile, platform.files, disk)
               : (keys, done) => void rotatedKeys.save(keys).then(() => done(), done),
           },
           onEvent,
@@ -222,20 +222,6 @@ async function openSnapshot(config: AgentConfig, disk: DiskWatch): Promise<Stora
     "Failed to setup snapshot: failed to open snapshot",
     () => disk.open(config.snapshotPath, roleOfEveryUser(config) === undefined ? { mode: 0o600 } : {}),
   );
-}
-
-function keySaver(
-  { keyringFile: path }: AgentConfig,
-  { files }: Platform,
-  disk: DiskWatch,
-): SerfPorts["saveKeys"] {
-  if (path === "") return undefined;
-  let newest: readonly Uint8Array[];
-  return (keys, done) => {
-    // If the write queue is full, the keys still get saved. A write that is already queued will pick up `newest`.
-    newest = keys;
-    void disk.enqueue(path, () => writeKeyringFile(path, newest, files)).then(() => done(), done);
-  };
 }
 
 /**

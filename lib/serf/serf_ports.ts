@@ -9,8 +9,11 @@ export interface SerfPorts extends CorePorts {
    * Saves the keys whenever the keyring changes. If undefined, keys are not saved.
    * @param done called once the keys are on disk, possibly synchronously. On failure, the error message is sent to the
    *   member that requested the change.
+   * @param isRetry true if the keys have not changed since a write that failed.
    */
-  readonly saveKeys?: ((keys: readonly Uint8Array[], done: (error?: Error) => void) => void) | undefined;
+  readonly saveKeys?:
+    | ((keys: readonly Uint8Array[], done: (error?: Error) => void, isRetry: boolean) => void)
+    | undefined;
   /** The snapshot file, which is closed on shutdown. If undefined, no snapshot is kept. */
   readonly storage?: Storage | undefined;
   /**

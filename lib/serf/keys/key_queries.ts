@@ -108,7 +108,7 @@ export class KeyQueries {
   }
 
   #save(warning: string, respond: (payload: Uint8Array) => void): void {
-    this.#write((error) => {
+    this.#write(false, (error) => {
       if (error !== undefined) this.#report(`Failed to write keyring file: ${error.message}`);
       respond(
         this.#encode({ result: !error, message: error?.message ?? warning, keys: null, primaryKey: "" }),
@@ -117,7 +117,7 @@ export class KeyQueries {
   }
 
   #saveAgain(): void {
-    this.#write((error) => {
+    this.#write(true, (error) => {
       if (error === undefined) {
         this.#limiter.log(LogLevel.info, "serf: Saved the changed keys after an earlier failure");
       }
@@ -125,7 +125,7 @@ export class KeyQueries {
   }
 
   /** The change has already taken effect, so after a failure the disk must catch up, or a restart locks this node out. */
-  #write(done: (error?: Error) => void): void {
+  #write(isRetry: boolean, done: (error?: Error) => void): void {
     const { clock, keyring, saveKeys } = this.#engine;
     if (saveKeys === undefined) return done();
     clock.disarm(this.#retry);
@@ -133,7 +133,7 @@ export class KeyQueries {
       if (error === undefined) clock.disarm(this.#retry);
       else if (!this.#isStopped) clock.arm(this.#retry, RETRY_MS);
       done(error);
-    });
+    }, isRetry);
   }
 
   #list(query: IncomingQuery): Uint8Array {

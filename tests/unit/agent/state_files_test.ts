@@ -65,6 +65,28 @@ for (const [path, { config, saved }] of Object.entries(KEY_SETUPS)) {
   }
 }
 
+Deno.test("only another key change overwrites a keyring file that was edited after a failed write", async () => {
+  const byHand = JSON.stringify([btoa("a key typed here")]);
+  const afterEdit = async () => {
+    const started = await start({ keyring_file: "/ring" }, { "/ring": JSON.stringify([OLD]) });
+    started.files.unwritable.set("/ring", "permission denied");
+    match((await started.keys("install", NEW)).messages.get("a"), /permission denied/);
+    started.files.unwritable.clear();
+    started.files.set("/ring", byHand);
+    await pass(started.platform, 70_000);
+    equal(started.files.readText("/ring"), byHand);
+    return started;
+  };
+  const stopped = await afterEdit();
+  stopped.agent.shutdown();
+  await pass(stopped.platform, 50);
+  equal(stopped.files.readText("/ring"), byHand);
+
+  const { files, keys } = await afterEdit();
+  equal((await keys("install", NEW)).error, "");
+  deepEqual(JSON.parse(files.readText("/ring")), [OLD, NEW]);
+});
+
 Deno.test("an agent that may not write SNAPSHOT.keys still rotates its keys, with a warning", async () => {
   const { files, keys } = await start({ encrypt_key: OLD });
   files.unwritable.set("/s.keys", "permission denied");
