@@ -24,6 +24,10 @@ import type { Route } from "./route.ts";
 /** A proxy connects from this host, but adds one of these headers to the requests that it passes on. */
 const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-real-ip"];
 
+/** With only a `write` token, nobody could reload the agent or change its tags anymore. */
+const TOKEN_STEP =
+  "Add a token to the agent's 'admin_tokens' and another to its 'write_tokens', and send the second one";
+
 /** The rules for {@linkcode checkAccess}. */
 export interface AccessRules {
   /** The IP address on which the server listens. */
@@ -35,7 +39,7 @@ export interface AccessRules {
    * header is not checked if clients need a token, or for health checks.
    */
   readonly names: readonly string[];
-  /** How to give a server without tokens one that can write, if not with `write_tokens`. */
+  /** How to get and send a token that can write, if not with `write_tokens`. */
   readonly tokenStep?: string;
   /** Logs refused tokens and requests. */
   readonly audit?: AuditLog;
@@ -49,8 +53,7 @@ export interface AccessRules {
  */
 export function checkAccess(
   headers: Headers,
-  { host: listening, access, names, audit, tokenStep = "Add a token to the agent's 'write_tokens'" }:
-    AccessRules,
+  { host: listening, access, names, audit, tokenStep = TOKEN_STEP }: AccessRules,
   { isPublic, isProbe, command }: Pick<Route, "isPublic" | "isProbe" | "command">,
   remote: string,
 ): AccessToken | undefined {
@@ -81,8 +84,9 @@ export function checkAccess(
     if (isRemote) {
       throw new HttpError(
         401,
-        `Without a token, a client on another host or behind a proxy can only read. ${tokenStep}, and send it in ` +
-          "the header 'Authorization: Bearer TOKEN'. Every client then needs a token, including Prometheus.",
+        "Without a token, a client can only read, unless it connects over loopback and without a proxy. " +
+          `${tokenStep} in the header 'Authorization: Bearer TOKEN'. ` +
+          "Then 'serf' commands need a token too, as does every other client, including Prometheus.",
       );
     }
     if (token.role === "guest") {

@@ -112,7 +112,10 @@ function accessRules(
   token: string,
 ): Pick<HttpServerOptions, "access" | "admit" | "tokenStep"> {
   if (token === "") {
-    return { access: AccessTokens.of(token), tokenStep: "Give the agent a token, restart 'serf ui' with it" };
+    return {
+      access: AccessTokens.of(token),
+      tokenStep: "Give the agent a token, restart 'serf ui' with it, and send it",
+    };
   }
   const visitors = new Visitors(
     token,

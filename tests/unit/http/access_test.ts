@@ -205,7 +205,10 @@ Deno.test("HTTP access: without tokens, a request through a proxy can read, but 
       for (const { method, path } of ROUTES.filter(({ method }) => method !== "GET")) {
         equal((await send(port, `${method} ${path.replace("{name}", "x")}`, headers)).status, 401, path);
       }
-      match((await post(headers)).text, /'write_tokens'.* including Prometheus/);
+      match(
+        (await post(headers)).text,
+        /'admin_tokens'.* 'write_tokens'.* 'serf' commands .* including Prometheus/,
+      );
     }
     equal((await post({})).status, 204);
   });
