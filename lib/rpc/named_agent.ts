@@ -136,7 +136,10 @@ export function defaultAgent(host: TokenHost): LocalAgent {
   const address = read(() => files.stat(path) && files.readText(path).trim());
   if (address) return { address, host };
   throw new StoppedClusterError(
-    printableLine(`The agent that keeps its tokens in ${directory} is not running. Start it, or ${remedy}`),
+    printableLine(
+      `The agent that keeps its tokens in ${directory} is not running. Start it, or ${remedy}. ` +
+        "If no agent uses that directory anymore, delete it",
+    ),
   );
 }
 
