@@ -59,22 +59,26 @@ export async function removeRotatedKeys(
 }
 
 /**
- * @returns undefined if the file is missing or empty.
+ * @returns undefined if the file is missing or empty, or a crash has zeroed it.
  * @throws {Error} if the file cannot be read, or no agent wrote it.
  */
 function readOwn(path: string, files: Files): string | undefined {
   const facts = files.stat(path);
   if (facts === undefined) return undefined;
   // Reading a pipe would block, or take away what was meant for another reader.
-  const text = facts.isFile ? files.readText(path) : undefined;
+  const text = facts.isFile ? files.readText(path).replaceAll("\0", "") : undefined;
   if (text === "") return undefined;
   if (text === undefined || !isSealedList(text)) throw new StorageError(`open ${path}: ${FOREIGN_FILE_TEXT}`);
   return text;
 }
 
-/** True if the text has the form in which an agent writes the file, whichever key it used. */
+/**
+ * True if the text has the form in which an agent writes the file, whichever key it used. It may be cut, as long as it
+ * is too long to be a key.
+ */
 function isSealedList(text: string): boolean {
-  const sealed = attempt(() => decodeBase64(text.trim()));
+  const line = text.trim();
+  const sealed = attempt(() => decodeBase64(line.slice(0, line.length - line.length % 4)));
   return sealed !== undefined && sealed.length >= SEALED_BYTES_MIN && sealed[0] === CIPHER_VERSION;
 }
 

@@ -156,6 +156,19 @@ Deno.test("an agent deletes its own SNAPSHOT.keys once it has another key, or a 
   }
 });
 
+Deno.test("an agent saves rotated keys again after a crash has cut or zeroed SNAPSHOT.keys", async () => {
+  const first = await start({ encrypt_key: OLD });
+  await first.keys("install", NEW);
+  const text = first.files.readText("/s.keys");
+  for (
+    const left of ["\0".repeat(text.length), text.slice(0, 90), text.slice(0, 90).padEnd(text.length, "\0")]
+  ) {
+    const { files, keys } = await start({ encrypt_key: OLD }, { "/s.keys": left });
+    await keys("install", NEW);
+    deepEqual(await KEY_SETUPS["/s.keys"].saved(files), [OLD, NEW]);
+  }
+});
+
 for (const suffix of ["checks", "deployed", "events", "extra", "retained"]) {
   /** Runs an agent that changes all of its files. */
   const runOn = async (content: Uint8Array) => {
