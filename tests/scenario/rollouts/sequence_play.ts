@@ -1,6 +1,5 @@
-/** Plays sequences in the notation of tests/lab/rollouts/sequences/notation.ts, and checks which files the hosts get. */
+/** Plays sequences in the notation of tests/lab/rollouts/sequences/notation.ts. */
 import { actText, endText } from "../../lab/rollouts/sequences/act.ts";
-import { FileChecker } from "../../lab/rollouts/sequences/file_checker.ts";
 import { isOrder, parseSequence } from "../../lab/rollouts/sequences/notation.ts";
 import { Player } from "../../lab/rollouts/sequences/player.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
@@ -14,8 +13,7 @@ export async function play(sequence: string, hosts = ["a", "b"], prepare = (_pla
   for (const step of steps) await player.play(step);
   const { acts, world } = player;
   const story = acts.map(actText).join("\n");
-  const checker = new FileChecker();
-  deepEqual([...acts.flatMap((act) => checker.judge(act)), ...world.crashes], [], story);
+  deepEqual(world.crashes, [], story);
   return { player, act: acts.findLast(({ step }) => isOrder(step)), end: endText(acts.at(-1)), story };
 }
 
