@@ -2,7 +2,7 @@
 import { DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { watchDns, webHosts } from "./fleets.ts";
-import { CI_FLAGS, releaseScenario } from "./releases.ts";
+import { CI_FLAGS, releaseScenario, WITH_FILES } from "./releases.ts";
 
 async function kill({ world }, host) {
   host.killAgent();
@@ -125,7 +125,7 @@ for (const [command, expected] of [["rollback deploy", "v1"], ["rollout -retain 
 
 releaseScenario(
   "A rollout changes no host if one with its own files returns during the wait",
-  webHosts(2, { handlers: [{ ...DEPLOY, files: true }] }),
+  webHosts(2, WITH_FILES),
   async (fleet, w1, w2) => {
     await fleet.rollOut("v1", fleet.file("v1"));
     await fleet.rollOut("v1", "-node=w2", fleet.file("own"));
@@ -133,7 +133,7 @@ releaseScenario(
     const waiting = fleet.begin("v2", "-keep-files");
     await fleet.world.pass(5_000);
     await fleet.start(w2);
-    match((await fleet.finish(waiting)).output, /could change the file app on w[12]/);
+    match((await fleet.finish(waiting)).output, /cannot keep the file app, because the hosts have different copies/);
     deepEqual([waiting.exitCode, w1.payloads, w2.payloads], [1, ["v1"], ["v1", "v1"]]);
   },
 );
@@ -142,7 +142,7 @@ for (const [how, takeDown] of [["failed", kill], ["left", (fleet, host) => fleet
   for (const [state, exitCode, last] of [["healthy", 2, "v2"], ["broken", 1, "v1"]]) {
     releaseScenario(
       `A host with its own files that had ${how}, and returns ${state} halfway through a rollout, undoes nothing`,
-      [...webHosts(2), DATABASE].map((host) => ({ ...host, handlers: [{ ...DEPLOY, files: true }] })),
+      [...webHosts(2), DATABASE].map((host) => ({ ...host, ...WITH_FILES })),
       async (fleet, w1, w2, db) => {
         await fleet.rollOut("v1", "-retain", fleet.file("v1"));
         fleet.lb.largeFiles.inputs.set("extra", new Uint8Array(1));

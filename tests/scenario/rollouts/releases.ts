@@ -10,7 +10,7 @@ export const CATCH_UP_MS = 18_000;
 
 /** The flags of the job in "Deploy from CI" in docs/deploy.md. */
 export const CI_FLAGS = ["-skip-current", "-retain", "-auto-rollback"];
-export const WITH_FILES = { handlers: [{ ...DEPLOY, files: true }] };
+export const WITH_FILES = { handlers: [{ ...DEPLOY, files: true, secrets: [] }] };
 
 /** Hosts that run from the start, and then those that join later. */
 export function withLateHosts(count: number, lateCount: number) {

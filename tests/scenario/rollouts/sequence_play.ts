@@ -4,6 +4,25 @@ import { isOrder, parseSequence } from "../../lab/rollouts/sequences/notation.ts
 import { Player } from "../../lab/rollouts/sequences/player.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
+export const FIRST = "v1 R app=1 env=e1";
+/** `a` is in staging, and `b` in production. */
+export const GROUPS = "v1 app=1 env=prod @b; v1 app=1 env=stage @a";
+
+/**
+ * Registers a test for each line of the form `title | sequence | end`. The end has the versions on the hosts `a`, `b`
+ * and, if the sequence names it, `c`, and then the exit code of the last command.
+ */
+export function testEnds(topic: string, table: string): void {
+  for (const line of table.split("\n").filter(Boolean)) {
+    const [title, sequence, expected] = line.split(" | ");
+    Deno.test(`${topic}: ${title}`, async () => {
+      const hasThird = /[@, ]c\b/.test(sequence) && !sequence.includes("join c");
+      const { act, end, story } = await play(sequence, hasThird ? ["a", "b", "c"] : ["a", "b"]);
+      equal(`${end.split(", ")[0]}, exit ${act.exitCode}`, expected, story);
+    });
+  }
+}
+
 /** `act` is the last command, `end` the state after the last step, and `story` the output of all steps. */
 export async function play(sequence: string, hosts = ["a", "b"], prepare = (_player) => {}) {
   const steps = parseSequence(sequence);
