@@ -1,0 +1,58 @@
+/** Commands that gave a host the wrong secret or code, or were refused, while a version's files were one set. */
+import { equal, match, ok } from "../../support/assert.ts";
+import { playTo } from "./ends.ts";
+
+const FIRST = "hosts p1 p2; v1 R app=a1 env=E1";
+const GROUPS = "hosts p1 s1; v1 app=a1 env=S1 @S; v1 R app=a1 env=P1 @P";
+
+Deno.test("rollback -keep-files restores no revoked secret, and keeps no code under the earlier label", async () => {
+  await playTo(
+    `${FIRST}; v2 R app=a2 env=E2; v2 R K env=E3; rb v1 K; up p3`,
+    "p1=v1[a1+E3] p2=v1[a1+E3] p3=v1[a1+E3] exit 0",
+  );
+  await playTo(`${FIRST}; v2 R K env=E2; v2 R K app=a2; rb v1 K`, "p1=v1[a1+E2] p2=v1[a1+E2] exit 0");
+});
+
+Deno.test("neither a new host, a rebuilt host nor a promotion takes another group's secret", async () => {
+  await playTo(`${GROUPS}; up s2; lose s1`, "p1=v1[a1+P1] s1=v1[a1+S1] s2=v1[a1+S1] exit 0");
+  const canary = `${FIRST}; v2 app=a2 env=C1 @p1; v2 S R`;
+  await playTo(canary, "p1=v2[a2+C1] p2=v1[a1+E1] refused B");
+  await playTo(`${canary} K; up p3`, "p1=v2[a2+C1] p2=v2[a2+E1] p3=v2[a2+E1] exit 0");
+});
+
+Deno.test("a forgotten -tag overwrites no group's secret, and nor do the advice and recipe that omit it", async () => {
+  const unchanged = "p1=v1[a1+P1] s1=v1[a1+S1]";
+  await playTo(`${GROUPS}; v1 R A K env=P2`, `${unchanged} refused A`);
+  const { last } = await playTo(`${GROUPS}; v2 R app=a2 env=P2 @P`, `${unchanged} exit 1`);
+  match(last.output, /select all hosts and use -skip-current/);
+  await playTo(`${GROUPS}; v2 R S app=a2 env=P2`, `${unchanged} refused A`);
+});
+
+Deno.test("after a rotation with a filter that selects every host, a new host gets the new secret", async () => {
+  await playTo(`${FIRST}; v1 K env=E2 @shop; up p3`, "p1=v1[a1+E2] p2=v1[a1+E2] p3=v1[a1+E2] exit 0");
+});
+
+Deno.test("-keep-files never deploys to a replacement host without its secret", async () => {
+  const replaced = "v1 app=a1 env=E1; down p1; prune p1; up p2; v2 K app=a2 @p2";
+  await playTo(`hosts p1 p3; ${replaced}`, "p2=v2[a2+E1] p3=v1[a1+E1] exit 0");
+  const { last } = await playTo(`hosts p1; ${replaced}`, "p2=none exit 1");
+  match(last.output, /no live host has a copy of \.env that was sent to p2/);
+});
+
+Deno.test("a rollback also moves a host that joined later, or skipped the earlier version", async () => {
+  const both = "p1=v1[a1+E1] p2=v1[a1+E1] exit 0";
+  await playTo("hosts p1; v1 app=a1 env=E1 @P; up p2; v2 app=a2 env=E1 @P; rb @P", both);
+  await playTo("hosts p1 p2; v0 app=a0 env=E1; down p2; v1 K app=a1 @P; up p2; v2 K app=a2 @P; rb v1", both);
+});
+
+Deno.test("-retain with -tag accepts a drained host that is off, and an archive may get any new name", async () => {
+  const site = await playTo(FIRST, "p1=v1[a1+E1] p2=v1[a1+E1] exit 0");
+  const drained = site.world.host("p2");
+  equal((await site.type(["drain"], "p2")).exitCode, 0);
+  for (const step of ["down p2", "v2 R app=a2 env=E2 @P"]) await site.step(step);
+  equal(`${site.state} ${drained.isUp}`, "p1=v2[a2+E2] false", site.transcript);
+  ok(site.last.exitCode === 0 && site.last.output.includes(". Retained"), site.transcript);
+
+  const [first, second] = ["3fa9c1d", "e41b7c2"].map((commit) => `myapp_${commit}_linux.tar.gz`);
+  await playTo(`hosts p1; v1 R ${first}=a1 env=E1; v2 R ${second}=a2 env=E1`, "p1=v2[E1+a2] exit 0");
+});
