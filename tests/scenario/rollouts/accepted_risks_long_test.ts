@@ -1,6 +1,5 @@
 /**
- * Rows in the notation of rows.ts, for three things that the rules allow but the sequence checker does not:
- * - A host that joins later gets the files of the hosts that it is selected with.
+ * Rows in the notation of rows.ts, for two things that the rules allow but the sequence checker does not:
  * - A host that was already failing is not one of the two hosts that a rollback with `-max-failures=1` may break.
  * - A version that no live host runs stays retained if a host that is down may have been rolled back to it. The
  *   rollback then exits with 1, because a new host would get that version.
@@ -11,9 +10,6 @@ import { Player } from "../../lab/rollouts/sequences/player.ts";
 import { deepEqual } from "../../support/assert.ts";
 
 const ROWS = `
-a b | v1 app=1 env=e1 @a,b; join c; v2 A K app=2 @a,b,c fail=a; v3 K app=3 @a,b,c | v3(3,e1) v3(3,e1) v3(3,e1), nothing retained, exit 0
-a b | v1 app=1 env=e1 @a,b; join c; v2 K app=2 @a,b,c nobuild; v2 K app=2 @a,b,c | v2(2,e1) v2(2,e1) v2(2,e1), nothing retained, exit 0
-a b | v1 app=1 env=e1 @a,b; join c; v2 K app=2 @a,b,c; rb; down c; v3 K app=3 @a,b,c | v3(3,e1) v3(3,e1), nothing retained, exit 0
 a b c d | v1 R app=1 env=e1; v2 R K app=2; sick d; break v1; rb; paste x3 | v1(1,e1) v1(1,e1) v2(2,e1) v1(1,e1), retained v2, exit 1
 a b | v1 R; down a; v2 R; v3 R; up a; rb v2 fail=a max=1; down b; rb | v1, retained v2, exit 1
 `.trim().split("\n");

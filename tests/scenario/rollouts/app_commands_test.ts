@@ -92,6 +92,21 @@ Deno.test("app restart keeps each group's files if a canary has the same payload
   await refusal("-tag zone=none");
 });
 
+Deno.test("app restart restarts two groups with one command, and each keeps its secret", async () => {
+  const { fleet, hosts, run, release, histories } = await start();
+  const secrets = () => hosts.map(({ runs }) => new TextDecoder().decode(runs.at(-1).files.get(".env")));
+  for (const name of ["A", "B", "C"]) fleet.lb.largeFiles.inputs.set(name, new TextEncoder().encode(name));
+  await release("v1", "-retain", "-file=.env=A");
+  await fleet.rollOut("v1", "-file=.env=B", "-tag zone=^w2$");
+  await fleet.rollOut("v1", "-file=.env=C", "-tag zone=^w2$");
+  match(await run("app restart deploy"), /^Restarting deploy v1 on w1 and w2$/m);
+  await run("app restart -tag zone=w2 deploy");
+  deepEqual([secrets(), histories()], [["A", "C"], ["v1 v1", "v1 v1 v1 v1 v1"]]);
+  // The restarts changed nothing, so a rollback undoes the last rotation.
+  await fleet.rollBack();
+  deepEqual(secrets(), ["A", "B"]);
+});
+
 Deno.test("app restart does not clear the bad mark of a version that failed or was stopped", async () => {
   const { fleet, hosts: [, w2], run, refusal, release } = await start();
   await release("v1", "-retain");

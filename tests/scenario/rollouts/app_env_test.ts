@@ -31,8 +31,8 @@ async function start(...flags: string[]) {
     void program.ended.then((code) => result.exitCode = code ?? program.crash);
     return result;
   };
-  const change = async (exitCode: number, changes, options?) => {
-    const result = begin(hosts[0], changes, options);
+  const change = async (exitCode: number, changes, { host = hosts[0], ...options } = {}) => {
+    const result = begin(host, changes, options);
     await world.reach(() => result.exitCode !== undefined);
     equal(result.exitCode, exitCode, result.output);
     return result.output;
@@ -47,7 +47,7 @@ for (const retain of [["-retain"], []]) {
     deepEqual(hosts.map(envOf), Array(2).fill("A=.env\nB='s3cret'\n"));
     equal(output.includes("Retained"), retain.length > 0);
     equal(output.includes("is not retained"), retain.length === 0);
-    match(output, /\nNote: other copies of \.env are now outdated, .* -keep-files .*\n$/);
+    match(output, /\nNote: other copies of \.env are now outdated, .* Omit -file=\.env .*\n$/);
     ok(!(output + world.timeline(true)).includes("s3cret"));
   });
 }
@@ -79,7 +79,7 @@ Deno.test("app env restarts nothing in a dry run, or if no variable changes", as
 Deno.test("app env rolls back a change that fails", async () => {
   const { hosts, change } = await start("-file=.env", "-retain");
   hosts[0].beforeRun = () => hosts[0].handlerFault = hosts[0].handlerFault ? undefined : "fails";
-  match(await change(1, { A: "typo" }), /\nDone: .*Retained\nThe change failed and was undone\. .*\n$/);
+  match(await change(1, { A: "typo" }), /\nDone: 2 ok\nThe change failed and was undone\. .*\n$/);
   deepEqual(hosts.map((host) => [host.runs.length, envOf(host)]), Array(2).fill([3, "A=.env\n"]));
 });
 
@@ -138,63 +138,92 @@ Deno.test("app env changes a host that missed the rollback of the previous edit"
   equal(envOf(hosts[1]), "A=.env\nB='good'\n");
 });
 
-for (const retain of [["-retain"], []]) {
-  for (const refused of ["app env", "-keep-files"]) {
-    Deno.test(`after Ctrl-C in app env, a refused ${refused} suggests a way to finish the change (${retain[0] ?? "not retained"})`, async () => {
-      const { world, fleet, hosts, begin, change } = await start("-file=.env", ...retain);
-      const first = begin(hosts[0], { B: "2" });
-      await world.reach(() => world.runs.length === 3);
-      first.interrupt();
-      await world.reach(() => first.exitCode !== undefined);
-      await world.pass(10_000);
-
-      const next = `rollout -keep-files ${fleet.file("v2")} deploy v2`;
-      const refusal = refused === "app env"
-        ? await change(1, { B: "2" })
-        : (await world.run(fleet.lb, next)).output;
-      match(refusal, /'serf app env'/);
-      const [, command] = /run `serf (.*?)`/.exec(refusal);
-      equal((await fleet.finish(world.type(fleet.lb, command))).exitCode, 0);
-      match(await change(0, { B: "2" }), /^Changing B/);
-      const { output } = await world.run(fleet.lb, "deployed deploy");
-      match(output, retain.length > 0 ? /^deploy .* w1, w2 .* Retained$/ : /^deploy .* w1, w2 .* on \w+$/);
-      equal((await fleet.finish(world.type(fleet.lb, next))).exitCode, 0);
-      deepEqual(hosts.map(envOf), Array(2).fill("A=.env\nB='2'\n"));
-    });
-  }
+/** Presses Ctrl-C while the first host runs the change. @returns that host, and the other one. */
+async function interrupt({ world, hosts, begin }, changes) {
+  const count = world.runs.length;
+  const edit = begin(hosts[0], changes);
+  await world.reach(() => world.runs.length > count);
+  edit.interrupt();
+  await world.reach(() => edit.exitCode !== undefined);
+  await world.pass(10_000);
+  const changed = world.runs.at(-1).host;
+  equal(world.runs.length, count + 1);
+  return [changed, hosts.find((host) => host !== changed)];
 }
 
-Deno.test("after Ctrl-C in app env, no advice undoes a version that failed for lack of the variable", async () => {
-  const { world, fleet, hosts, begin, change } = await start("-file=.env", "-retain");
-  for (const host of hosts) host.handlerFault = "fails";
-  await fleet.attempt("v2", "-keep-files", fleet.file("v2"), "-retain", "-max-failures=2");
-  for (const host of hosts) host.handlerFault = undefined;
-  const first = begin(hosts[0], { B: "2" });
-  await world.reach(() => world.runs.length === 5);
-  first.interrupt();
-  await world.reach(() => first.exitCode !== undefined);
-  await world.pass(10_000);
+for (const retain of [["-retain"], []]) {
+  const variant = retain[0] ?? "not retained";
 
-  const { output } = await world.run(fleet.lb, `rollout -keep-files ${fleet.file("v3")} deploy v3`);
-  ok(output.startsWith("Error") && !output.includes("serf rollback"), output);
-  match(await change(1, { B: "2" }), /'serf rollout -keep-files -file=\.env' and -node\n$/);
+  Deno.test(`after Ctrl-C, repeating app env on a host that has the change finishes it (${variant})`, async () => {
+    const site = await start("-file=.env", ...retain);
+    const { world, fleet, hosts, change } = site;
+    const [changed, other] = await interrupt(site, { B: "2" });
+    match(
+      await change(0, { B: "2" }, { host: changed }),
+      /^B already has that value\nFinishing the last change of \.env in deploy v1\n/,
+    );
+    deepEqual(hosts.map((host) => [host.runs.length, envOf(host)]), Array(2).fill([2, "A=.env\nB='2'\n"]));
+    equal(await change(0, { B: "2" }, { host: changed }), "B already has that value\n");
+
+    other.rebuild();
+    await fleet.start(other);
+    await fleet.rollOut("v2", fleet.file("v2"));
+    deepEqual(hosts.map(envOf), Array(2).fill("A=.env\nB='2'\n"));
+    equal((await world.run(fleet.lb, "retained deploy")).exitCode, retain.length > 0 ? 0 : 1);
+  });
+
+  Deno.test(`after Ctrl-C, repeating app env on the other host finishes it too (${variant})`, async () => {
+    const site = await start("-file=.env", ...retain);
+    const [, other] = await interrupt(site, { B: "2" });
+    match(await site.change(0, { B: "2" }, { host: other }), /^Changing B/);
+    // The next edit reaches both hosts, although they got this content from two commands.
+    await site.change(0, { C: "3" });
+    deepEqual(site.hosts.map(envOf), Array(2).fill("A=.env\nB='2'\nC='3'\n"));
+  });
+}
+
+Deno.test("after Ctrl-C in app env, a new version keeps the change only where it worked", async () => {
+  const site = await start("-file=.env", "-retain");
+  const hosts = await interrupt(site, { B: "2" });
+  await site.fleet.rollOut("v2", site.fleet.file("v2"));
+  deepEqual(hosts.map(envOf), ["A=.env\nB='2'\n", "A=.env\n"]);
+  match(await site.change(0, { B: "2" }, { host: hosts[0] }), /^Finishing the last change of \.env in deploy v2$/m);
+  equal(envOf(hosts[1]), "A=.env\nB='2'\n");
 });
 
-Deno.test("app env does not suggest rolling back a canary of another version", async () => {
-  const { fleet, change } = await start("-file=.env");
-  await fleet.rollOut("v2", "-keep-files", fleet.file("v2"), "-node=w2");
-  match(await change(1, { B: "2" }), /^The hosts have different versions: .* and -node\n$/);
+for (const secret of [[], ["-file=.env=other"]]) {
+  Deno.test(`app env repairs a version that failed for lack of a variable, and came ${secret[0] ? "with" : "without"} .env`, async () => {
+    const { fleet, hosts, change } = await start("-file=.env", "-retain");
+    for (const host of hosts) host.handlerFault = "fails";
+    await fleet.attempt("v2", fleet.file("v2"), ...secret, "-max-failures=2");
+    for (const host of hosts) host.handlerFault = undefined;
+    await change(0, { B: "2" });
+    deepEqual(
+      hosts.map((host) => [host.payloads.at(-1), envOf(host)]),
+      Array(2).fill(["v2", `A=${secret[0] ? "other" : ".env"}\nB='2'\n`]),
+    );
+  });
+}
+
+Deno.test("app env is refused during a canary that shares the secret, and suggests no rollback command", async () => {
+  const { world, fleet, change } = await start("-file=.env");
+  await fleet.rollOut("v2", fleet.file("v2"), "-node=w2");
+  match(await change(1, { B: "2" }), /^The hosts have different versions: .* on w1; .* on w2\. .* and -node\n$/);
+  equal(world.runs.length, 3);
 });
 
-Deno.test("app env suggests no command after a canary got its own secret back", async () => {
-  const { world, fleet, change } = await start("-file=.env", "-retain");
-  await fleet.rollOut("v1", "-keep-files", "-file=.env=other", "-node=w2");
-  await fleet.rollOut("v1", "-keep-files", "-file=.env=serf.sig", "-retain");
-  equal((await fleet.finish(world.type(fleet.lb, "rollback -node=w2 deploy"))).exitCode, 0);
-  match(await change(1, { B: "2" }), /^The hosts have different versions: .* and -node\n$/);
+Deno.test("app env leaves out a canary that has its own secret", async () => {
+  const { fleet, hosts, change } = await start("-file=.env", "-retain");
+  await fleet.rollOut("v2", fleet.file("v2"), "-file=.env=other", "-node=w2");
+  await change(0, { B: "2" });
+  await fleet.world.pass(30_000);
+  deepEqual(hosts.map((host) => [host.payloads, envOf(host)]), [
+    [["v1", "v1"], "A=.env\nB='2'\n"],
+    [["v1", "v2"], "A=other\n"],
+  ]);
 });
 
-Deno.test("app env refuses an altered copy of .env, different versions, and signed versions", async () => {
+Deno.test("app env refuses an altered copy of .env, and signed versions", async () => {
   const { world, fleet, change } = await start("-file=.env");
   match(
     await change(1, { B: "2" }, { envFile: encode("A=planted\n") }),
@@ -203,17 +232,29 @@ Deno.test("app env refuses an altered copy of .env, different versions, and sign
   match(await change(1, { B: "2" }, { needsSignature: true }), /requires signatures/);
   await fleet.rollOut("v1", "-keep-files", "-file=serf.sig");
   match(await change(1, { B: "2" }), /requires signatures/);
-  await fleet.rollOut("v1", "-keep-files", "-file=.env=other", "-node=w2");
-  match(await change(1, { B: "2" }), /^The hosts have different versions: v1@\w+ on w1; v1@\w+ on w2/);
-  equal(world.runs.length, 5);
+  equal(world.runs.length, 4);
 });
 
 Deno.test("app env refuses the second of two simultaneous changes instead of undoing the first", async () => {
-  const { world, hosts, begin } = await start("-file=.env", "-retain");
+  const { world, hosts, begin, change } = await start("-file=.env", "-retain");
   const results = hosts.map((host) => begin(host, { [host.name]: "1" }));
   await world.reach(() => results.every(({ exitCode }) => exitCode !== undefined));
-  const winner = results.findIndex(({ exitCode }) => exitCode === 0);
-  equal(results[1 - winner].exitCode, 1);
-  match(results[1 - winner].output, /^Changing [^]*is not the current version on w1 and w2/);
-  deepEqual(hosts.map(envOf), Array(2).fill(`A=.env\n${hosts[winner].name}='1'\n`));
+  const first = results.findIndex(({ exitCode }) => exitCode === 0);
+  const [winner, loser] = [hosts[first], hosts[1 - first]];
+  equal(results[1 - first].exitCode, 1);
+  match(results[1 - first].output, /^Changing [^]*\.env has changed while this command was waiting/);
+  deepEqual(hosts.map(envOf), Array(2).fill(`A=.env\n${winner.name}='1'\n`));
+
+  await world.pass(3_000);
+  await change(0, { [loser.name]: "1" }, { host: loser });
+  deepEqual(hosts.map(envOf), Array(2).fill(`A=.env\n${winner.name}='1'\n${loser.name}='1'\n`));
+});
+
+Deno.test("two groups can run app env at the same time", async () => {
+  const { world, fleet, hosts, begin } = await start("-file=.env", "-retain");
+  await fleet.rollOut("v1", "-file=.env=other", "-node=w2");
+  const results = hosts.map((host) => begin(host, { [host.name]: "1" }));
+  await world.reach(() => results.every(({ exitCode }) => exitCode !== undefined));
+  deepEqual(results.map(({ exitCode }) => exitCode), [0, 0], results.map(({ output }) => output).join(""));
+  deepEqual(hosts.map(envOf), ["A=.env\nw1='1'\n", "A=other\nw2='1'\n"]);
 });

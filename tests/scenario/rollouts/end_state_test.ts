@@ -11,10 +11,12 @@ for (
     ["v1 R app=1 env=e1; v1 D K env=e2; join c", "v1(1,e2) v1(1,e2) v1(1,e2)", "v1", 0],
     ["v1 R; v2 @a; v2 D S; join c", "v2 v2 v2", "v2", 0],
     ["v1 R; v2; join c", "v2 v2 v1", "v1", 0],
-    ["v1 R; v2 D @a,b", "v2 v2", "v1", 0],
+    ["v1 R; v2 D @a", "v2 v1", "v1", 0],
+["v1 R; v2 D @a,b", "v2 v2", "v2", 0],
     ["v1 R; v2 D fail=b", "v2 v2", "v1", 1],
     ["v1 R app=1 env=e1; v1 K env=own @a; v1 D", "v1(1,own) v1(1,e1)", "v1", 0],
-    ["v1 R app=1 env=e1; v2 app=2 env=own @a; v2 K app=2 @b; v2 D", "v2(2,own) v2(2,e1)", "v1", 2],
+    ["v1 R app=1 env=e1; v2 app=2 env=own @a; v2 K app=2 @b; v2 D", "v2(2,own) v2(2,e1)", "v2", 0],
+["v1 R app=1 env=e1; v2 app=2 @a; v2 app=2b @b; v2 D", "v2(2,e1) v2(2b,e1)", "v1", 2],
     ["v1; v2 @a; v2 @b; join c; v2 S A fail=c", "v2 v2 v2", undefined, 1],
     ["v1; join c; v1; v2 @a; v2 @b; v2 S A fail=c", "v1 v1 v1", undefined, 1],
     ["v1; v2 @a; v2 @b; v3; v2 @a; v2 S A fail=b", "v3 v3", undefined, 1],
@@ -93,7 +95,7 @@ releaseScenario(
 );
 
 Deno.test("A rollback of one host does not advise replacing the value of a host that is away", async () => {
-  const { story } = await play("v1 R app=1 env=e1; s1 app=s env=stage @a; v2 R app=2 env=e2; down b; rb @a");
+  const { story } = await play("v1 R app=1 env=e1; s1 app=s env=stage @a; v2 R app=2; down b; rb @a");
   match(story, /rolled back stays retained/);
   equal(story.split("$ rb @a")[1].includes("To replace it"), false, story);
 });

@@ -1,4 +1,4 @@
-/** `serf rollout -keep-files`. The leader `lb` has no handler, and so holds no files. */
+/** Rollouts that change only the code or only the secret. The leader `lb` has no handler, and so holds no files. */
 import { DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { World } from "../../lab/rollouts/world/world.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
@@ -33,17 +33,17 @@ Deno.test(
     const [lb, w1, w2, w3] = world.hosts;
     const fleet = new Fleet(await world.start(), lb, [w1, w2, w3]);
     match((await fleet.attempt("v1", ...KEEP)).output, /no version to keep files from/);
-    const first = await fleet.rollOut("v1", ...KEEP, ...send(fleet, { app: "code1", env: "key1" }));
+    const first = await fleet.rollOut("v1", ...KEEP, ...send(fleet, { app: "code1", ".env": "key1" }));
     match(first.output, /^No file is kept, because the targets have no version/m);
     const build = await fleet.rollOut("v2", ...KEEP, ...send(fleet, { app: "code2" }));
-    match(build.output, /^Kept from v1@\w{8}: env\nDone: 2 ok/m);
-    assertFiles([w1, w2], { app: "code2", env: "key1" });
+    match(build.output, /^No file is kept, because -file names all of v1@\w{8}\nDone: 2 ok/m);
+    assertFiles([w1, w2], { app: "code2", ".env": "key1" });
 
-    const secret = [...KEEP, ...send(fleet, { env: "key2" })];
+    const secret = [...KEEP, ...send(fleet, { ".env": "key2" })];
     match((await fleet.attempt("v2", "-dry-run", ...secret)).output, /^Kept from v2@\w{8}: app$/m);
     await fleet.rollOut("v2", ...secret);
     await fleet.start(w3);
-    assertFiles([w1, w2, w3], { app: "code2", env: "key2" });
+    assertFiles([w1, w2, w3], { app: "code2", ".env": "key2" });
     const [repeat, again] = [
       await fleet.attempt("v2", "-format=json", ...secret),
       await fleet.rollOut("v2", ...secret),
@@ -51,10 +51,10 @@ Deno.test(
     match(repeat.output, /"isRepair": true/);
     ok(repeat.output.includes(/Kept from (v2@\w{8})/.exec(again.output)![1]), repeat.output);
 
-    match((await fleet.rollBack()).output, /^Files that change: env$/m);
-    assertFiles([w1, w2, w3], { app: "code2", env: "key1" });
+    match((await fleet.rollBack()).output, /^Files that change: \.env$/m);
+    assertFiles([w1, w2, w3], { app: "code2", ".env": "key1" });
     await fleet.rollOut("v3", ...KEEP);
-    assertFiles([w1, w2, w3], { app: "code2", env: "key1" });
+    assertFiles([w1, w2, w3], { app: "code2", ".env": "key1" });
     equal(lb.largeFiles.disk.files.size, 0);
   },
 );
@@ -63,25 +63,22 @@ releaseScenario(
   "-keep-files does not give a production secret to a staging host",
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
-    await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", env: "production" }));
-    await fleet.rollOut("v1", "-node=w2", ...send(fleet, { app: "code1", env: "staging" }));
+    await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", ".env": "production" }));
+    await fleet.rollOut("v1", "-node=w2", ...send(fleet, { app: "code1", ".env": "staging" }));
     await fleet.makeSick(w2);
     w2.handlerFault = undefined;
     const code = ["-keep-files", ...send(fleet, { app: "code2" })];
     await fleet.rollOut("v2", "-node=w2", ...code);
-    assertFiles([w2], { app: "code2", env: "staging" });
-    const refused = await fleet.attempt("v2", ...code);
-    match(
-      refused.output,
-      /^.*Keeping the files of 'v1@\w{8}' could change the file env on w2\. Add -file=env/,
-    );
-    deepEqual([refused.exitCode, w1.payloads], [1, ["v1"]]);
-    await fleet.rollOut("v2", ...code, ...send(fleet, { env: "production" }));
-    assertFiles([w1, w2], { app: "code2", env: "production" });
+    assertFiles([w2], { app: "code2", ".env": "staging" });
+    await fleet.rollOut("v2", ...code);
+    assertFiles([w1], { app: "code2", ".env": "production" });
+    assertFiles([w2], { app: "code2", ".env": "staging" });
+    await fleet.rollOut("v2", "-all-groups", ...code, ...send(fleet, { ".env": "production" }));
+    assertFiles([w1, w2], { app: "code2", ".env": "production" });
 
     await fleet.rollOut("v3", "-node=w2", ...code);
     await fleet.rollOut("v4", ...code);
-    assertFiles([w1, w2], { app: "code2", env: "production" });
+    assertFiles([w1, w2], { app: "code2", ".env": "production" });
   },
 );
 
@@ -92,22 +89,20 @@ for (const retain of [["-retain"], []]) {
     } -retain`,
     withFiles(webHosts(2)),
     async (fleet, w1, w2) => {
-      await fleet.rollOut("v1", ...retain, ...send(fleet, { app: "code1", env: "key1" }));
+      await fleet.rollOut("v1", ...retain, ...send(fleet, { app: "code1", ".env": "key1" }));
       const secret = fleet.begin(
         "v1",
         ...retain,
         "-keep-files",
         "-observe=20s",
-        ...send(fleet, { env: "key2" }),
+        ...send(fleet, { ".env": "key2" }),
       );
       await untilPrinted(fleet.world, secret, /: observing/);
-      const job = await fleet.rollOut("v2", ...retain, "-keep-files", ...send(fleet, { app: "code2" }));
+      await fleet.rollOut("v2", ...retain, "-keep-files", ...send(fleet, { app: "code2" }));
       ok(secret.hasSucceeded, secret.output);
-      assertFiles([w1, w2], { app: "code2", env: "key2" });
-      // The rollback finds the runs only if the release has the id of their set.
-      const base = /^Kept from (v1@\w{8}): env$/m.exec(job.output)![1];
-      match((await fleet.rollBack()).output, new RegExp(`Going to ${base}\nFiles that change: app\n`));
-      assertFiles([w1, w2], { app: "code1", env: "key2" });
+      assertFiles([w1, w2], { app: "code2", ".env": "key2" });
+      match((await fleet.rollBack()).output, /Going to v1\nFiles that change: app\n/);
+      assertFiles([w1, w2], { app: "code1", ".env": "key2" });
     },
   );
 }
@@ -116,16 +111,16 @@ releaseScenario(
   "A queued rollout of a new secret is refused if the version changed while it was waiting",
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
-    await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", env: "key1" }));
+    await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", ".env": "key1" }));
     const job = fleet.begin("v2", ...KEEP, "-observe=20s", ...send(fleet, { app: "code2" }));
     await untilPrinted(fleet.world, job, /: observing/);
-    const secret = await fleet.attempt("v1", ...KEEP, ...send(fleet, { env: "key2" }));
-    match(secret.output, /changed from v1 to v2 while this rollout was waiting/);
+    const secret = await fleet.attempt("v1", ...KEEP, ...send(fleet, { ".env": "key2" }));
+    match(secret.output, /This would also return w1 and w2 from v2 to v1/);
     ok(secret.exitCode === 1 && !secret.output.includes("Kept"), secret.output);
     await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
-    assertFiles([w1, w2], { app: "code2", env: "key1" });
+    assertFiles([w1, w2], { app: "code2", ".env": "key1" });
     match((await fleet.rollBack()).output, /Going to v1/);
-    assertFiles([w1, w2], { app: "code1", env: "key1" });
+    assertFiles([w1, w2], { app: "code1", ".env": "key1" });
   },
 );
 
@@ -134,11 +129,11 @@ releaseScenario(
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await retainWithoutFiles(fleet, "v2");
-    await fleet.rollOut("v2", "-retain", ...send(fleet, { app: "code2", env: "key1" }));
+    await fleet.rollOut("v2", "-retain", ...send(fleet, { app: "code2", ".env": "key1" }));
     await fleet.rollOut("v3", ...KEEP, ...send(fleet, { app: "code3" }));
-    const secret = await fleet.attempt("v2", ...KEEP, ...send(fleet, { env: "key2" }));
-    match(secret.output, /v2 was sent with its own file app/);
-    assertFiles([w1, w2], { app: "code3", env: "key1" });
+    const secret = await fleet.attempt("v2", ...KEEP, ...send(fleet, { ".env": "key2" }));
+    match(secret.output, /This would also return w1 and w2 from v3 to v2/);
+    assertFiles([w1, w2], { app: "code3", ".env": "key1" });
   },
 );
 
@@ -150,10 +145,10 @@ for (const retain of [["-retain"], []]) {
     withFiles(webHosts(2)),
     async (fleet, w1, w2) => {
       await retainWithoutFiles(fleet, "v2");
-      await fleet.rollOut("v2", ...retain, ...send(fleet, { app: "code2", env: "key1" }));
+      await fleet.rollOut("v2", ...retain, ...send(fleet, { app: "code2", ".env": "key1" }));
       match((await fleet.rollBack()).output, /Going to v1/);
       await fleet.endsOn({ w1: "v1", w2: "v1" }, "v1");
-      assertFiles([w1, w2], { app: "code1", env: "key1" });
+      assertFiles([w1, w2], { app: "code1", ".env": "key1" });
     },
   );
 }
@@ -163,9 +158,9 @@ releaseScenario(
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await retainWithoutFiles(fleet, "v2");
-    await fleet.failOn(w2, "v2", "-retain", "-auto-rollback", ...send(fleet, { app: "code2", env: "key1" }));
+    await fleet.failOn(w2, "v2", "-retain", "-auto-rollback", ...send(fleet, { app: "code2", ".env": "key1" }));
     await fleet.endsOn({ w1: "v1", w2: "v1" }, "v1");
-    assertFiles([w1, w2], { app: "code1", env: "key1" });
+    assertFiles([w1, w2], { app: "code1", ".env": "key1" });
   },
 );
 
@@ -205,9 +200,21 @@ releaseScenario(
   },
 );
 
+releaseScenario(
+  "A rollout that was queued behind one that adds a file is refused at its turn",
+  withFiles(webHosts(2)),
+  async (fleet, w1, w2) => {
+    await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1" }));
+    const job = fleet.begin("v2", "-observe=20s", ...send(fleet, { app: "code2", conf: "conf1" }));
+    await untilPrinted(fleet.world, job, /: observing/);
+    match((await fleet.attempt("v3", ...send(fleet, { app: "code3" }))).output, /lacks the file conf/);
+    assertFiles([w1, w2], { app: "code2", conf: "conf1" });
+  },
+);
+
 /** The hosts have v1, and wait for the files of `version`. */
 async function retainWithoutFiles(fleet: Fleet, version: string): Promise<void> {
-  await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", env: "key1" }));
+  await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", ".env": "key1" }));
   await fleet.world.run(fleet.lb, `event -retain deploy ${version}`);
   await fleet.world.pass(20_000);
 }

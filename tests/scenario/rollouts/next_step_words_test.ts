@@ -1,4 +1,5 @@
 /** Commands warn about surprises, and say how to continue. The sequences use the notation of rows.ts. */
+import { endText } from "../../lab/rollouts/sequences/act.ts";
 import { parseSequence, parseStep } from "../../lab/rollouts/sequences/notation.ts";
 import { Player } from "../../lab/rollouts/sequences/player.ts";
 import { equal, match, ok } from "../../support/assert.ts";
@@ -34,14 +35,6 @@ const MESSAGES = [{
   ],
   hidden: [`${JOB}; v3 R K app=3; rb; rb`, "v2 K app=2 @a; v3 A K app=3 fail=a; rb"],
 }, {
-  pattern: / would undo a separate update of the file env on /,
-  shown: [
-    `${JOB}; v2 R K env=e2; rb v1`,
-    `keep 5; ${JOB}; v2 R K env=e2; v3 R K app=3; rb v1`,
-    `${JOB}; v2 K env=e2 @b; rb v1`,
-  ],
-  hidden: [`${JOB}; v2 R K env=e2; rb`, `${JOB}; v2 R K env=e2; rb; rb v1`, "v2 R app=2 env=e2; rb v1"],
-}, {
   pattern: /^Warning: v1 failed on a \d+ s ago, /m,
   shown: [
     `${JOB}; break v1; rb v1; rb @b`,
@@ -49,10 +42,6 @@ const MESSAGES = [{
     `${JOB}; v1 @a fail=a; rb v1 @b`,
   ],
   hidden: [`${JOB}; rb fail=a; rb @a; rb @b`],
-}, {
-  pattern: /-retain would offer the file env to b \(unreachable\), .* If b is gone for good, [^.]*$/,
-  shown: ["v2 K env=stage @a; down b; v3 R K app=3", "v2 K env=stage @a; down b; v3 R K"],
-  hidden: ["v2 K env=stage @a; down b; v3 K app=3", "v2 K env=e2; down b; v3 R K app=3"],
 }, {
   pattern: /^Nothing is left to do: no host has v3\. .* run: serf rollback deploy v1$/,
   shown: ["restart", "restart @b; restart", "v2 K", "restart @a fail=a; restart"].map((repair) =>
@@ -65,21 +54,17 @@ const MESSAGES = [{
   shown: ["v2 K app=2 @b; down b; restart; rb", "v1 K env=e2 @b; down b; v1 K @a x22; rb"],
   hidden: [`${JOB}; rb; restart; rb`],
 }, {
-  pattern: / would change these files: (app, )?env\. To go to \S+, run: serf rollback /,
-  shown: [
-    `${JOB}; v2 R K env=e2; v3 R A K app=3 fail=a; rb`,
-    "v1 R K env=e2; v2 R K app=2 nobuild; rb",
-    "v2 R app=2 env=e2; rb v7",
-  ],
-  hidden: [`${JOB}; v3 R A K app=3 fail=a; rb`],
+  pattern: / would change these files: app\. To go to \S+, run: serf rollback /,
+  shown: [`${JOB}; v2 R K env=e2; v3 R A K app=3 fail=a; rb`, "v2 R app=2 env=e2; rb v7"],
+  hidden: ["v2 R K; v3 R A K app=3 fail=a; rb"],
 }, {
-  pattern: /^Files that change: app, env$/m,
+  pattern: /^Files that change: \.env, app$/m,
   shown: [
-    `${JOB}; join c; v3 R app=3 env=e2; rb v1`,
-    `${[..."cdefghi"].map((host) => `join ${host}; `).join("")}${JOB}; v3 K env=e2 @i; rb v1`,
-    "v2 R app=2 env=e2; lose a; rb v1 @a",
+    `${JOB}; join c; v3 R app=3 env=e2; rb`,
+    `${[..."cdefghi"].map((host) => `join ${host}; `).join("")}v2 app=2 env=e2 @i; rb`,
+    "v2 R app=2 env=e2; lose a; rb @a",
   ],
-  hidden: [`${JOB}; join c; rb`, `${JOB}; join c; rb v1 @c`],
+  hidden: [`${JOB}; join c; rb`, `${JOB}; join c; rb v1 @c`, "v2 R app=2 env=e2; rb v1"],
 }, {
   pattern:
     /^(?!.*files_versions_kept).* delete the files of a version that failed or was rolled back, so send them again/,
@@ -106,13 +91,9 @@ for (const { pattern, shown, hidden } of MESSAGES) {
   }
 }
 
-Deno.test("After a stray retained event, the CI job names a command that unblocks it", async () => {
-  const { player, type, output } = await play(`ev oops R; ${JOB}`);
-  match(output, /an event retained oops\. .* run: serf retained -delete deploy$/);
-  await type(output.split("run: serf ")[1]);
-  await player.rest(2_000);
-  const { exitCode, runs } = await player.play(parseStep(JOB));
-  equal(`${exitCode} ${runs.map(({ version }) => version.text)}`, "0 v2(2,e1),v2(2,e1)");
+Deno.test("A stray retained event doesn't block the next CI job", async () => {
+  const { player, exitCode, output } = await play(`ev oops R; ${JOB}`);
+  equal(`${endText(player.acts.at(-1))}, exit ${exitCode}`, "v2(2,e1) v2(2,e1), retained v2, exit 0", output);
 });
 
 Deno.test("When a version's files are gone, the history says so, and the refusal names the option", async () => {
@@ -128,8 +109,8 @@ longTest("The history does not call files gone while one host still has them", a
   ok(history.includes("v1") && !history.includes("its files"), history);
 });
 
-longTest("A host can keep nine earlier sets of one payload, despite repeated runs", async () => {
-  const updates = Array.from({ length: 9 }, (_, index) => `v1 R K env=e${index + 2} x3`);
+longTest("A host can keep nine earlier builds of one payload, despite repeated runs", async () => {
+  const updates = Array.from({ length: 9 }, (_, index) => `v1 R K app=${index + 2} x3`);
   const { player } = await play(`keep 9; ${updates.join("; ")}`);
   const [first] = player.acts[2].output.join().match(/v1@\w+/);
   const { exitCode, after } = await player.play(parseStep(`rb ${first}`));
