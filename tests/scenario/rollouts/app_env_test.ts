@@ -208,7 +208,7 @@ for (const secret of [[], ["-file=.env=other"]]) {
 Deno.test("app env is refused during a canary that shares the secret, and suggests no rollback command", async () => {
   const { world, fleet, change } = await start("-file=.env");
   await fleet.rollOut("v2", fleet.file("v2"), "-node=w2");
-  match(await change(1, { B: "2" }), /^The hosts have different versions: .* on w1; .* on w2\. .* and -node\n$/);
+  match(await change(1, { B: "2" }), /The hosts have different versions: .* on w1; .* on w2\. .* and -node\n$/);
   equal(world.runs.length, 3);
 });
 

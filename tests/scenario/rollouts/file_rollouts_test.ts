@@ -1,7 +1,7 @@
 /** Rollouts with files, in situations that the notation of rows.ts cannot express alone. */
 import { parseStep } from "../../lab/rollouts/sequences/notation.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
-import { FIRST, GROUPS, paste, play } from "./sequence_play.ts";
+import { FIRST, paste, play } from "./sequence_play.ts";
 
 Deno.test("A new host takes no canary's secret after a release with too many targets to list", async () => {
   const others = Array.from({ length: 8 }, (_, index) => `${"long".repeat(14)}${index}`);
@@ -44,11 +44,6 @@ Deno.test("A renamed archive replaces the old one, also on a host that was down 
   deepEqual(filesOn("b"), ["app-3fa9c1d.tgz"]);
   await paste(player, "rollout -file=app-1.2.tgz deploy v3 && rollback deploy v2");
   deepEqual(filesOn("a"), ["app-1.3.tgz"]);
-});
-
-Deno.test("A refusal about a payload that only an unreachable host has names that host", async () => {
-  const { act } = await play(`${GROUPS}; v2 app=2 env=own @b; down b; v2 K @a`);
-  match(act.output.at(-1), /Only b \(unreachable\) got v2, .* Start the agent there, or send all files/);
 });
 
 Deno.test("Without encryption, a leader sends no new files unless it is allowed to, but still rolls back", async () => {

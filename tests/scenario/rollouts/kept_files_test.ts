@@ -61,15 +61,17 @@ Deno.test("Canaries, failed rollouts and repairs suggest no command that retains
   ok(!story.includes("serf rollout -retain"), story);
 });
 
-Deno.test("A rollout without -file uses the retained files, even if a host rolled them back", async () => {
-  const { act, story } = await play("v1 R app=1; v2 R app=2; rb @a; v2 @a");
-  deepEqual([act.exitCode, act.after.get("a").version.app], [0, "2"], story);
-});
+for (const retain of [" R", ""]) {
+  Deno.test(`After 'v2${retain}', a rollout without -file uses the build that a host runs, even if another rolled it back`, async () => {
+    const { act, story } = await play(`v1 R app=1; v2${retain} app=2; rb @a; v2 @a`);
+    deepEqual([act.exitCode, act.after.get("a").version.app], [0, "2"], story);
+  });
+}
 
-Deno.test("A rollout without -file refuses other files that were rolled back, and says why", async () => {
-  const { act, story } = await play("v1 R app=1; v2 app=2; rb @a; v2 @a");
+Deno.test("A rollout without -file is refused if all hosts have rolled its files back", async () => {
+  const { act, story } = await play("v1 R app=1; v2 R app=2; rb; v2");
   ok(isRefused(act), story);
-  match(act.output.at(-1), /because they were rolled back\. Send them again with -file$/);
+  match(act.output.at(-1), /files of v2\b.* with -file$/);
 });
 
 const BROKEN = `${RETAINED}; v2 R K app=2 fail=a`;

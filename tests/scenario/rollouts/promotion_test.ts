@@ -24,6 +24,7 @@ so can one that came with only a secret | ${GROUPS}; v2 K env=own @a; v2 K @b | 
 the code is promoted with -file while the canary is down | ${FIRST}; v2 K app=2 @b; down b; v2 R K app=2; up b | v2(2,e1) v2(2,e1), exit 0
 old code doesn't get the payload of a canary that is down | ${FIRST}; v2 K app=2 @b; down b; v2 R K env=e2; up b | v1(1,e1) v2(2,e1), exit 1
 nor does it if that canary also got a secret | ${FIRST}; v2 app=2 env=e2 @b; down b; v2 R K env=e3; up b | v1(1,e1) v2(2,e2), exit 1
+nor if that canary is in another group | ${GROUPS}; v2 app=2 env=own @b; down b; v2 K @a | v1(1,stage), exit 1
 nor if that canary is not selected | ${FIRST}; v2 K app=2 @b; down b; v2 K env=e2 @a; up b | v1(1,e1) v2(2,e1), exit 1
 a rebuilt host that is sent its secret gets the other hosts' code | ${FIRST}; join c; down c; v1 R K env=e2 @a,b; lose c; v1 K env=e3 @c | v1(1,e2) v1(1,e2) v1(1,e3), exit 0
 
