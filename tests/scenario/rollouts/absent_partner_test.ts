@@ -133,30 +133,33 @@ releaseScenario(
     const waiting = fleet.begin("v2", "-keep-files");
     await fleet.world.pass(5_000);
     await fleet.start(w2);
-    match((await fleet.finish(waiting)).output, /cannot keep the file app, because the hosts have different copies/);
+    match(
+      (await fleet.finish(waiting)).output,
+      /cannot keep the file app, because the hosts have different copies/,
+    );
     deepEqual([waiting.exitCode, w1.payloads, w2.payloads], [1, ["v1"], ["v1", "v1"]]);
   },
 );
 
 for (const [how, takeDown] of [["failed", kill], ["left", (fleet, host) => fleet.leave(host)]]) {
-  for (const [state, exitCode, last] of [["healthy", 2, "v2"], ["broken", 1, "v1"]]) {
+  for (const state of ["healthy", "broken"]) {
     releaseScenario(
-      `A host with its own files that had ${how}, and returns ${state} halfway through a rollout, undoes nothing`,
+      `A host with its own secret that had ${how}, and returns ${state} halfway through a rollout, keeps that secret`,
       [...webHosts(2), DATABASE].map((host) => ({ ...host, ...WITH_FILES })),
       async (fleet, w1, w2, db) => {
-        await fleet.rollOut("v1", "-retain", fleet.file("v1"));
-        fleet.lb.largeFiles.inputs.set("extra", new Uint8Array(1));
-        await fleet.rollOut("v1", "-node=w2", "-keep-files", "-file=extra");
+        for (const byte of [1, 2]) fleet.lb.largeFiles.inputs.set(`env${byte}`, Uint8Array.of(byte));
+        await fleet.rollOut("v1", "-retain", fleet.file("v1"), "-file=.env=env1");
+        await fleet.rollOut("v1", "-node=w2", "-file=.env=env2");
         await takeDown(fleet, w2);
         const waiting = fleet.begin("v2", "-auto-rollback", "-wait=40s", fleet.file("v2"));
         await fleet.world.reach(() => db.payloads.length === 2);
         await fleet.world.pass(15_000);
         if (state === "broken") w2.application.stop();
         await fleet.start(w2);
-        match((await fleet.finish(waiting)).output, /Down: w2/);
+        equal((await fleet.finish(waiting)).summary, "Done: 3 ok. Retained");
         deepEqual(
-          [waiting.exitCode, w1.payloads.at(-1), w2.payloads, db.payloads],
-          [exitCode, last, ["v1", "v1"], ["v1", "v2"]],
+          [w1, w2, db].map(({ runs }) => `${runs.at(-1).payload} ${runs.at(-1).files.get(".env")[0]}`),
+          ["v2 1", "v2 2", "v2 1"],
         );
       },
     );

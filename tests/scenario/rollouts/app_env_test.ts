@@ -187,7 +187,10 @@ Deno.test("after Ctrl-C in app env, a new version keeps the change only where it
   const hosts = await interrupt(site, { B: "2" });
   await site.fleet.rollOut("v2", site.fleet.file("v2"));
   deepEqual(hosts.map(envOf), ["A=.env\nB='2'\n", "A=.env\n"]);
-  match(await site.change(0, { B: "2" }, { host: hosts[0] }), /^Finishing the last change of \.env in deploy v2$/m);
+  match(
+    await site.change(0, { B: "2" }, { host: hosts[0] }),
+    /^Finishing the last change of \.env in deploy v2$/m,
+  );
   equal(envOf(hosts[1]), "A=.env\nB='2'\n");
 });
 
@@ -208,7 +211,10 @@ for (const secret of [[], ["-file=.env=other"]]) {
 Deno.test("app env is refused during a canary that shares the secret, and suggests no rollback command", async () => {
   const { world, fleet, change } = await start("-file=.env");
   await fleet.rollOut("v2", fleet.file("v2"), "-node=w2");
-  match(await change(1, { B: "2" }), /The hosts have different versions: .* on w1; .* on w2\. .* and -node\n$/);
+  match(
+    await change(1, { B: "2" }),
+    /The hosts have different versions: .* on w1; .* on w2\. .* and -node\n$/,
+  );
   equal(world.runs.length, 3);
 });
 

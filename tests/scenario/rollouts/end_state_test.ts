@@ -1,9 +1,9 @@
 /** After exit code 0, a new host does not get the version that the command has replaced. */
-import { deepEqual, equal, match } from "../../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { versionsOf, webHosts, whoRan } from "./fleets.ts";
 import { CI_FLAGS, releaseScenario, withLateHosts } from "./releases.ts";
 import { CONDITION, DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
-import { play } from "./sequence_play.ts";
+import { paste, play } from "./sequence_play.ts";
 
 for (
   const [sequence, expected, retained, exitCode] of [
@@ -12,11 +12,11 @@ for (
     ["v1 R; v2 @a; v2 D S; join c", "v2 v2 v2", "v2", 0],
     ["v1 R; v2; join c", "v2 v2 v1", "v1", 0],
     ["v1 R; v2 D @a", "v2 v1", "v1", 0],
-["v1 R; v2 D @a,b", "v2 v2", "v2", 0],
+    ["v1 R; v2 D @a,b", "v2 v2", "v2", 0],
     ["v1 R; v2 D fail=b", "v2 v2", "v1", 1],
     ["v1 R app=1 env=e1; v1 K env=own @a; v1 D", "v1(1,own) v1(1,e1)", "v1", 0],
     ["v1 R app=1 env=e1; v2 app=2 env=own @a; v2 K app=2 @b; v2 D", "v2(2,own) v2(2,e1)", "v2", 0],
-["v1 R app=1 env=e1; v2 app=2 @a; v2 app=2b @b; v2 D", "v2(2,e1) v2(2b,e1)", "v1", 2],
+    ["v1 R app=1 env=e1; v2 app=2 @a; v2 app=2b @b; v2 D", "v2(2,e1) v2(2b,e1)", "v1", 2],
     ["v1; v2 @a; v2 @b; join c; v2 S A fail=c", "v2 v2 v2", undefined, 1],
     ["v1; join c; v1; v2 @a; v2 @b; v2 S A fail=c", "v1 v1 v1", undefined, 1],
     ["v1; v2 @a; v2 @b; v3; v2 @a; v2 S A fail=b", "v3 v3", undefined, 1],
@@ -94,8 +94,12 @@ releaseScenario(
   },
 );
 
-Deno.test("A rollback of one host does not advise replacing the value of a host that is away", async () => {
-  const { story } = await play("v1 R app=1 env=e1; s1 app=s env=stage @a; v2 R app=2; down b; rb @a");
-  match(story, /rolled back stays retained/);
-  equal(story.split("$ rb @a")[1].includes("To replace it"), false, story);
+Deno.test("A rollback of one host gives its earlier canary to no host that is away, and its advice works", async () => {
+  const { player, act, story } = await play(
+    "v1 R app=1 env=e1; s1 app=s env=stage @a; v2 R app=2; down b; rb @a",
+  );
+  const [, command] = /b would get 's1@\w+', which went only to other hosts\..* run: (serf .*)$/
+    .exec(act.output.at(-1)) ?? [];
+  ok(command, story);
+  equal(await paste(player, command), "v1(1,stage), retained v1");
 });

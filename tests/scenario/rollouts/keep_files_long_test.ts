@@ -158,7 +158,13 @@ releaseScenario(
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await retainWithoutFiles(fleet, "v2");
-    await fleet.failOn(w2, "v2", "-retain", "-auto-rollback", ...send(fleet, { app: "code2", ".env": "key1" }));
+    await fleet.failOn(
+      w2,
+      "v2",
+      "-retain",
+      "-auto-rollback",
+      ...send(fleet, { app: "code2", ".env": "key1" }),
+    );
     await fleet.endsOn({ w1: "v1", w2: "v1" }, "v1");
     assertFiles([w1, w2], { app: "code1", ".env": "key1" });
   },

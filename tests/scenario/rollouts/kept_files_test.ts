@@ -7,7 +7,9 @@ import { paste, play, testEnds } from "./sequence_play.ts";
 const RETAINED = "v1 R app=1 env=e1";
 const PLAIN = "v1 app=1 env=e1";
 
-testEnds("-keep-files is accepted", `
+testEnds(
+  "-keep-files is accepted",
+  `
 after two rollouts that dropped the secret failed | ${RETAINED}; v2 R app=2 drop=env fail=a; v3 R app=3 fail=a; v3 R K app=3 | v3(3,e1) v3(3,e1), exit 0
 after a rotation that dropped the archive failed | ${RETAINED}; v1 R env=e2 drop=app fail=a; v1 R K env=e2 | v1(1,e2) v1(1,e2), exit 0
 after a rollout failed on a host that is now down | ${RETAINED}; v2 R app=2 env=e1 fail=a; down a; v3 R K app=3 | v3(3,e1), exit 0
@@ -17,7 +19,8 @@ if the live hosts have deleted a down host's files | keep 1; ${PLAIN}; down b; v
 if a broken host could not begin its rollback | ${PLAIN}; v1 K env=typo fail=a; rb nobuild; v2 K app=2 | v2(2,e1) v2(2,e1), exit 0
 if a failed payload is repeated while a host is down | ${RETAINED}; down b; v2 R K app=2 fail=a; v2 R K env=e2 | v2(2,e2), exit 0
 if -tag leaves out the host with another version | ${RETAINED}; v2 K env=stage @b; down b; v3 K app=3 tag=v1 | v3(3,e1), exit 0
-`);
+`,
+);
 
 for (const [command, version] of [["v2 K app=2", "v2(2,e1)"], ["v1 K app=2", "v1(2,e1)"]]) {
   Deno.test(`'${command}' without -retain ends with a command that retains it and restarts nothing`, async () => {

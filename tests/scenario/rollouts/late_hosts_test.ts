@@ -59,7 +59,11 @@ for (const [index, sequence] of SHARED.entries()) {
     async () => {
       const { player, id } = await play(`keep 5; v1 env=e1; join b; ${sequence}`);
       const act = await player.play(parseStep(`rb ${id}`));
-      equal(`${endText(act)}, exit ${act.exitCode}`, "v1(1,e1) v1(1,e1), nothing retained, exit 0", actText(act));
+      equal(
+        `${endText(act)}, exit ${act.exitCode}`,
+        "v1(1,e1) v1(1,e1), nothing retained, exit 0",
+        actText(act),
+      );
     },
   );
 }

@@ -1,7 +1,9 @@
 /** A host uses the newest copy of a secret that was sent to it, or else it waits. See files.md. */
 import { FIRST, GROUPS, testEnds } from "./sequence_play.ts";
 
-testEnds("Secrets", `
+testEnds(
+  "Secrets",
+  `
 a rollout without -file keeps a host's secret | ${GROUPS}; v1 @b | v1(1,stage) v1(1,prod), exit 0
 a rollout without -file keeps each host's secret | ${GROUPS}; v1 | v1(1,stage) v1(1,prod), exit 0
 an event keeps each host's secret | ${GROUPS}; ev v1 | v1(1,stage) v1(1,prod), exit 0
@@ -52,4 +54,5 @@ a canary's secret reaches nobody else through an earlier rollout that failed | v
 a host is repaired by sending the old secret again | v1 app=1 env=e1; v1 K env=typo @b fail=b; v1 K env=e1 @b; down b; v2 K app=2 | v2(2,e1), exit 0
 a rotation can be finished on the host on which it failed | join c; v1 app=1 env=e1; down c; v1 K env=e2 fail=b; v1 K env=e2 @b; v2 K app=2 | v2(2,e2) v2(2,e2), exit 0
 a host waits if its only secret was never prepared | v1 app=1 env=stage @a; v1 app=1 env=prod @b nobuild; v2 K app=2 | v2(2,stage) none, exit 2
-`);
+`,
+);

@@ -1,7 +1,9 @@
 /** Which version a payload stands for, and that promoting it moves no secret. See files.md. */
 import { FIRST, GROUPS, testEnds } from "./sequence_play.ts";
 
-testEnds("Promotion", `
+testEnds(
+  "Promotion",
+  `
 a canary is promoted | ${FIRST}; v2 K app=2 @a; v2 S R | v2(2,e1) v2(2,e1), exit 0
 a canary is promoted with -file | ${FIRST}; v2 K app=2 @a; v2 S R K app=2 | v2(2,e1) v2(2,e1), exit 0
 a canary is promoted zone by zone | ${FIRST}; v2 K app=2 @a; v2 @b; v2 S R; lose c | v2(2,e1) v2(2,e1) v2(2,e1), exit 0
@@ -50,4 +52,5 @@ it is refused if the canary already had a secret of its own | ${FIRST}; v1 K env
 it is refused if the canary's secret was replaced since | ${FIRST}; v2 app=2 env=e2 @a; v2 K env=own @a; v2 S R | v2(2,own) v1(1,e1), exit 1
 it is refused if the canary's archive was rebuilt since | ${FIRST}; v2 app=2 env=e2 @a; v2 K app=2b @a; v2 @b | v2(2b,e2) v1(1,e1), exit 1
 it is refused if only a second canary got a secret with it | ${FIRST}; v2 K app=2 @a; v2 app=2 env=own @b; v2 S @a,b,c | v2(2,e1) v2(2,own) v1(1,e1), exit 1
-`);
+`,
+);

@@ -1,7 +1,9 @@
 /** What a rollback does to the secrets. See the table in files.md. */
 import { FIRST, GROUPS, testEnds } from "./sequence_play.ts";
 
-testEnds("Rollback", `
+testEnds(
+  "Rollback",
+  `
 a rotation can be rolled back | ${FIRST}; v2 R K app=2; v2 R K env=e2; rb | v2(2,e1) v2(2,e1), exit 0
 a plain one removes a secret that came with the version | v1 R app=1; v2 R app=2 env=e1; rb | v1(1,) v1(1,), exit 0
 a return to an earlier payload can be rolled back | ${GROUPS}; v2 K app=2 @a; v2 K app=2 @b; v1; rb | v2(2,stage) v2(2,prod), exit 0
@@ -54,4 +56,5 @@ a second named one keeps a second rotation | ${FIRST}; v2 R app=2; v2 R env=e2; 
 it mixes no secrets if each host has its own | ${FIRST}; v2 R app=2; v2 env=own @a; rb v1 @a; v2 env=other @b; rb v1 | v1(1,own) v1(1,other), exit 0
 it revives no secret that was sent again with the version | ${FIRST}; v2 R app=2 env=e2; ${FIRST}; v3 R app=3; v3 R env=e3; rb v1 | v1(1,e3) v1(1,e3), exit 0
 it keeps no archive that was rebuilt for another host | ${FIRST}; v2 R app=2; v2 app=2b @b; v1 app=1 env=e1 @a; rb v1 K | v1(1,e1) v1(1,e1), exit 0
-`);
+`,
+);
