@@ -1,4 +1,4 @@
-/** Rollouts with files, in situations that the notation of rows.ts cannot express alone. */
+/** Rollouts with files that need more than a sequence: tags, long host names, other file names or agent options. */
 import { parseStep } from "../../lab/rollouts/sequences/notation.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { FIRST, paste, play } from "./sequence_play.ts";

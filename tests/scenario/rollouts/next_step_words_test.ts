@@ -51,7 +51,7 @@ const MESSAGES = [{
 }, {
   // A host that is down may have a later version, so the retained value must still be renewed.
   pattern: /^Done: 0 ok, .*Retained$/m,
-  shown: ["v2 K app=2 @b; down b; restart; rb", "v1 K env=e2 @b; down b; v1 K @a x22; rb"],
+  shown: ["v2 K app=2 @b; down b; restart; rb", "v1 K app=2 @b; down b; v1 K @a x22; rb"],
   hidden: [`${JOB}; rb; restart; rb`],
 }, {
   pattern: / would change these files: app\. To go to \S+, run: serf rollback /,
@@ -62,7 +62,7 @@ const MESSAGES = [{
   shown: [
     `${JOB}; join c; v3 R app=3 env=e2; rb`,
     `${[..."cdefghi"].map((host) => `join ${host}; `).join("")}v2 app=2 env=e2 @i; rb`,
-    "v2 R app=2 env=e2; lose a; rb @a",
+    "v2 R app=2 env=e2; lose a; rb",
   ],
   hidden: [`${JOB}; join c; rb`, `${JOB}; join c; rb v1 @c`, "v2 R app=2 env=e2; rb v1"],
 }, {

@@ -2,7 +2,8 @@
  * Sequences of commands, and where they must end. tests/lab/rollouts/sequences/notation.ts explains the words.
  *
  * The columns are the hosts, the commands, and the end: the version that each live host has begun last, in the order of
- * their joins, the retained value, and the exit code of the last command. `v2(2,e1)` is the payload v2 with its archive and its secret.
+ * their joins, the retained value, and the exit code of the last command. `v2(2,e1)` is the payload v2 with the archive
+ * `2` and the secret `e1`.
  */
 import { actText, endText } from "../../lab/rollouts/sequences/act.ts";
 import { Judge } from "../../lab/rollouts/sequences/invariants.ts";

@@ -12,6 +12,7 @@ so can an event that returned to it | ${GROUPS}; v2 K app=2 @a; v2 K app=2 @b; e
 a host that is down follows the rollback of a secret | ${FIRST}; v1 R K env=bad; down b; rb; up b | v1(1,e1) v1(1,e1), exit 0
 it also does so after a later release | ${FIRST}; v1 R K env=bad; down b; rb; v2 R K app=2; up b | v2(2,e1) v2(2,e1), exit 0
 it also does so if a filter selected it | ${FIRST}; v1 K env=bad @a,b; down b; rb @a,b; v2 R K app=2; up b | v2(2,e1) v2(2,e1), exit 0
+it also does so if only it got the secret | ${FIRST}; v1 env=e2 @b; down b; v1 K @a x2; rb; up b | v1(1,e1) v1(1,e1), exit 0
 it keeps the secret if the rollback did not select it | ${FIRST}; v1 K env=e2; down b; rb @a; v2 R K app=2; up b | v2(2,e1) v2(2,e2), exit 0
 a host that missed a rotation keeps the new secret when it rolls back | ${FIRST}; down b; v1 K env=e2; v2 R K app=2; up b; rb @b | v2(2,e2) v1(1,e2), exit 0
 a new host follows a rollback while it is down | ${FIRST}; v2 R K app=2; join c; down c; rb; up c | v1(1,e1) v1(1,e1) v1(1,e1), exit 0
