@@ -100,7 +100,7 @@ Deno.test("When a version's files are gone, the history says so, and the refusal
   const { type, output } = await play(`${JOB}; v3 R K app=3; v4 R K app=4; rb v1`);
   equal(output.match(/raise the agent's files_versions_kept option/g).length, 1, output);
   const gone = (await type("deployed -history deploy")).match(/^.*No live host has its files$/gm);
-  match(gone.join("\n"), /^deploy +v1 .*$/);
+  match(gone.join("\n"), /^deploy +v1@\w{8} .*$/);
 });
 
 longTest("The history does not call files gone while one host still has them", async () => {

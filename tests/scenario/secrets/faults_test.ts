@@ -1,9 +1,9 @@
 /** Commands that gave a host the wrong secret or code, or were refused, while a version's files were one set. */
-import { equal, match, ok } from "../../support/assert.ts";
+import { equal, match } from "../../support/assert.ts";
 import { playTo } from "./ends.ts";
 
 const FIRST = "hosts p1 p2; v1 R app=a1 env=E1";
-const GROUPS = "hosts p1 s1; v1 app=a1 env=S1 @S; v1 R app=a1 env=P1 @P";
+const GROUPS = "hosts p1 s1; v1 R app=a1 env=P1; v1 K env=S1 @S";
 
 Deno.test("rollback -keep-files restores no revoked secret, and keeps no code under the earlier label", async () => {
   await playTo(
@@ -42,16 +42,20 @@ Deno.test("-keep-files never deploys to a replacement host without its secret", 
 Deno.test("a rollback also moves a host that joined later, or skipped the earlier version", async () => {
   const both = "p1=v1[a1+E1] p2=v1[a1+E1] exit 0";
   await playTo("hosts p1; v1 app=a1 env=E1 @P; up p2; v2 app=a2 env=E1 @P; rb @P", both);
-  await playTo("hosts p1 p2; v0 app=a0 env=E1; down p2; v1 K app=a1 @P; up p2; v2 K app=a2 @P; rb v1", both);
+  await playTo("hosts p1 p2; v0 app=a0 env=E1; v1 K app=a1 @p1; v2 K app=a2; rb v1", both);
 });
 
 Deno.test("-retain with -tag accepts a drained host that is off, and an archive may get any new name", async () => {
   const site = await playTo(FIRST, "p1=v1[a1+E1] p2=v1[a1+E1] exit 0");
-  const drained = site.world.host("p2");
   equal((await site.type(["drain"], "p2")).exitCode, 0);
-  for (const step of ["down p2", "v2 R app=a2 env=E2 @P"]) await site.step(step);
-  equal(`${site.state} ${drained.isUp}`, "p1=v2[a2+E2] false", site.transcript);
-  ok(site.last.exitCode === 0 && site.last.output.includes(". Retained"), site.transcript);
+  site.world.host("p2").drained.get("shop-web").set(true, site.world.nowMs);
+  await site.settle();
+  // The dry run puts the files in place. The filter names the tag of a check, which a drained host doesn't advertise.
+  for (const step of ["down p2", "v2 DRY app=a2 env=E2"]) await site.step(step);
+  const line = "rollout -observe=0s -retain -tag=shop-web=.+ -file=app -file=.env shop v2";
+  match((await site.type(line.split(" "))).output, /^Done: 1 ok\. Retained$/m);
+  await site.step("up p2");
+  equal(site.state, "p1=v2[a2+E2] p2=v2[a2+E2]");
 
   const [first, second] = ["3fa9c1d", "e41b7c2"].map((commit) => `myapp_${commit}_linux.tar.gz`);
   await playTo(`hosts p1; v1 R ${first}=a1 env=E1; v2 R ${second}=a2 env=E1`, "p1=v2[E1+a2] exit 0");
