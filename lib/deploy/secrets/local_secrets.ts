@@ -32,7 +32,7 @@ import {
   type SendsRequest,
 } from "./calls.ts";
 import { digestOf, Inquiry } from "./inquiry.ts";
-import { migrateRuns, type OldRun } from "./migration.ts";
+import { hasFile, migrateRuns, type OldRun, runsToMigrate } from "./migration.ts";
 import { SendLog } from "./send_log.ts";
 
 /** With the sends, the runs and the copies must fit in one reply. */
@@ -135,10 +135,8 @@ export class LocalSecrets {
     const { records, store, cluster } = this.#options;
     if (!store.isReady() || !records.of(name).runs.some(({ files }) => files)) return;
     for (const file of new Set([...this.filesOf(name), ...more])) {
-      const runs = records.markedRuns(name).filter(({ recorded: { files, secrets } }) =>
-        files && !secrets?.some((use) => use.file === file)
-      );
-      if (!runs.some(({ recorded }) => hasFile(recorded.files!, file))) continue;
+      const runs = runsToMigrate(records.markedRuns(name), file, this.log.of(name));
+      if (runs.length === 0) continue;
       const self = cluster.roster.localMember().name;
       const { sends, uses } = migrateRuns(self, file, runs.map((run) => this.#oldRun(name, run, file)));
       this.log.add(name, sends);
@@ -227,10 +225,6 @@ export class LocalSecrets {
       copies: fitting(firstOfEach(copies, ({ file, key }) => `${file}/${key}`), LIST_BYTES_MAX),
     };
   }
-}
-
-function hasFile({ files }: FileSet, file: string): boolean {
-  return files.some(({ name }) => name === file);
 }
 
 function isStandingByName({ to, key, undone }: Send): boolean {

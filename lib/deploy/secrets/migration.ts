@@ -4,7 +4,16 @@
  */
 import { ENV_FILE, SIGNATURE_FILE } from "../../app_contract/file_names.ts";
 import type { Grant, SentSet } from "../model/origins.ts";
-import { byRank, DROPPED, type SecretUse, type Selector, type Send, withId } from "../model/sends.ts";
+import {
+  byRank,
+  DROPPED,
+  isForAll,
+  type SecretUse,
+  type Selector,
+  type Send,
+  withId,
+} from "../model/sends.ts";
+import type { MarkedRun } from "../records/marked_runs.ts";
 import { selects } from "./choice.ts";
 
 /** A run that got the secret as a part of its version, or got no such file. */
@@ -23,6 +32,22 @@ export interface OldRun {
   readonly sender: Pick<Send, "by" | "atMs" | "from">;
 }
 
+/** A host that never had the file has nothing to migrate, unless it must stay without one that once went to all hosts. */
+export function runsToMigrate(all: readonly MarkedRun[], file: string, sends: readonly Send[]): MarkedRun[] {
+  const useIn = ({ recorded }: MarkedRun) => recorded.secrets?.find((use) => use.file === file);
+  // After a downgrade, 2.0.0 may have run a version without the secret that was stored beside it. That is not a drop.
+  const isApart = (set: SentSet) =>
+    !hasFile(set, file) && all.some((run) => run.files === set.id && useIn(run)?.set);
+  const runs = all.filter((run) => run.recorded.files && !useIn(run) && !isApart(run.recorded.files));
+  const wasForAll = sends.some((send) => send.file === file && send.isMigrated && isForAll(send.to));
+  const tells = (set: SentSet) => hasFile(set.origins ?? set, file) || wasForAll && set.origins;
+  return runs.some(({ recorded }) => tells(recorded.files!)) ? runs : [];
+}
+
+export function hasFile({ files }: { readonly files: readonly { name: string }[] }, file: string): boolean {
+  return files.some(({ name }) => name === file);
+}
+
 /**
  * @param runs oldest first.
  * @returns the sends, and what each run has used.
@@ -36,7 +61,8 @@ export function migrateRuns(
   const sends: Send[] = [];
   const uses = runs.map((run, index): SecretUse => {
     const { set, key, stamp, sender } = run;
-    if (runs.slice(0, index + 1).every((each) => each.key === DROPPED)) return { file, key, send: "" };
+    const hadNone = runs.slice(0, index + 1).every((each) => each.key === DROPPED);
+    if (hadNone && index < runs.length - 1) return { file, key, send: "" };
     const found = [...grantedSends(set, file, key, sender), ...retainedSends(file, run)];
     const own = found.filter(({ to }) => selects(to, host)).sort(byRank).at(-1) ??
       ownSend(self, file, runs.slice(...streakAt(runs, index)));
