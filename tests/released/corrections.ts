@@ -14,5 +14,11 @@ export const CORRECTED_FLAGS: readonly (readonly [before: string, now: string, w
 /** Agents that start or end otherwise than those of the released version, and the reason. */
 export const CORRECTED_STARTS: readonly (readonly [why: string, agentCase: AgentCase])[] = [];
 
+/** Config values that the agent no longer accepts, as `KEY: JSON`. */
+export const REFUSED_VALUES: readonly (readonly [value: RegExp, why: string])[] = [[
+  /^(encrypt_key_file|rpc_auth_file|token_dir|(read|write|admin)_tokens|allowed_networks): (""|null)$/,
+  "an empty security option, as from an unset template variable, left the agent unprotected",
+]];
+
 /** The fields that a command's JSON output no longer has. */
 export const REMOVED_FIELDS: readonly (readonly [field: RegExp, why: string])[] = [];

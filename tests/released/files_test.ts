@@ -4,6 +4,7 @@ import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents }
 import { releasedSources } from "../../scripts/check/released.ts";
 import { KEY, OTHER_KEY } from "../interop/parity/command_lines.ts";
 import type { Programs } from "../interop/parity/differences.ts";
+import { REFUSED_VALUES } from "./corrections.ts";
 import { testReleased } from "./released.ts";
 
 testReleased("snapshot, keyring and tags file survive SIGKILL, an upgrade and a downgrade", upgradeAndReturn);
@@ -82,7 +83,7 @@ testReleased(
       );
     }
     await Deno.remove(file);
-    deepEqual(broken, []);
+    deepEqual(broken.filter((value) => !REFUSED_VALUES.some(([refused]) => refused.test(value))), []);
   },
 );
 

@@ -5,7 +5,7 @@ import { commandAt, eventually, PATIENCE_MS, withAgents } from "../lab/agents.ts
 import { OURS } from "../lab/binaries.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { FakeTime, needingFakeTime } from "../support/fake_time.ts";
-import { featuresOf, PEER, shell, webSpec } from "./stored/host.ts";
+import { featuresOf, PEER, shell, siteSpec, webSpec } from "./stored/host.ts";
 
 const FOLDER = `${import.meta.dirname}/stored`;
 const VERSIONS = [...Deno.readDirSync(FOLDER)].flatMap(({ name }) =>
@@ -72,14 +72,19 @@ async function withFiles(version, run): Promise<void> {
 async function check(has, start, directory, env): Promise<void> {
   const read = async (name) => (await Deno.readTextFile(`${directory}/${name}`)).trim().split("\n");
   const deployments = has.retained && await read("deploy");
-  await start({ binary: OURS, ...PEER, env });
+  await start(has.origins ? await siteSpec(OURS, PEER, directory, env) : { binary: OURS, ...PEER, env });
   const web = await start(await webSpec(OURS, has, directory, env));
   const run = (command, ...args) => commandAt(OURS, web, command, ...args);
   const prints = (pattern, ...command) =>
     eventually(`${pattern}`, PATIENCE_MS, async () => pattern.test(await run(...command)), 200);
   await prints(/^peer .* alive/m, "members");
   match(await run("members", "-name=web"), /role=web \u00e9$/m);
-  ok((await run("keys", "-list")).includes(OTHER_KEY));
+  // The peer has the second key only if it has stored that.
+  ok(
+    (await run("keys", "-list")).replaceAll(/ +/g, " ").includes(
+      `${OTHER_KEY} [${has.rotatedKeys ? 2 : 1}/2]`,
+    ),
+  );
   if (has.failedMembers) ok((await read("snapshot")).some((line) => line.startsWith("# failed: gone ")));
   if (has.history) match(await run("history"), /gone .*failed/);
   if (has.checks) await prints(/web is drained/, "services");
@@ -116,6 +121,21 @@ async function check(has, start, directory, env): Promise<void> {
     await run("rollback", "-observe=0", "-node=web", "shop");
     equal((await read("shop")).at(-1), "v1:code of v1");
   }
+  if (has.origins) await checkSecrets(run, read, start, directory, env);
   if (has.retained) deepEqual(await read("deploy"), deployments);
   deepEqual(web.output.match(COMPLAINT), null);
+}
+
+/** `web` was sent its own `.env`, and `peer` has the one for all hosts. Both run v2, and v1 is retained. */
+async function checkSecrets(run, read, start, directory, env): Promise<void> {
+  const [ofWeb, ofPeer] = [await read("site"), await read("peer/site")];
+  await Deno.writeTextFile(`${directory}/app`, "code of v3");
+  await run("rollout", "-observe=0", `-file=${directory}/app`, "site", "v3");
+  await run("rollback", "-observe=0", "site", "v2");
+  deepEqual(await read("site"), [...ofWeb, "v3:code of v3:own", "v2:code of v2:own"]);
+  deepEqual(await read("peer/site"), [...ofPeer, "v3:code of v3:shared", "v2:code of v2:shared"]);
+  const late = { name: "late", host: "127.0.60.4", args: [...PEER.args, `-join=${PEER.host}`] };
+  await start(await siteSpec(OURS, late, directory, env));
+  const ran = () => read("late/site").then(([line]) => line, () => "");
+  equal(await eventually("the new host catches up", PATIENCE_MS, ran), "v2:code of v2:shared");
 }

@@ -1,5 +1,5 @@
 /** An application goes on running and deploying after an upgrade, whichever release set it up. */
-import { OLDEST_SUPPORTED } from "../../lib/version.ts";
+import { isBefore, OLDEST_SUPPORTED } from "../../lib/version.ts";
 import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { deploy, ROOT, testHost } from "./app_hosts.ts";
@@ -14,6 +14,10 @@ for (const version of STORED_VERSIONS) {
     await restoreApp(host, shared, version);
     await goOn(host, "-keep-files");
     equal(await host.run("serf app run shop printenv A B"), "it's\nnew\ntwo\n");
+    if (isBefore(version, "2.0.0")) return;
+    await deploy(host, "v3", PROCFILE);
+    equal(await host.run("serf app run shop cat uploads/photo"), "kept\n");
+    equal(await host.run("serf app run shop printenv B"), "two\n");
   });
 }
 

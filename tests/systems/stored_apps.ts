@@ -1,7 +1,7 @@
 /**
  * Hosts on which an old release has set up the application `shop`, and deployed v1. Each archive in stored_apps has the
- * files that {@linkcode SET_UP} left with that release. To add an archive, run
- * `STORE_APP=serf_VERSION_amd64.deb deno test -A --no-check tests/systems/stored_apps.ts`.
+ * files that {@linkcode SET_UP} left with that release. From 2.0.0 on, `uploads` is a persisted path. To add an archive,
+ * run `STORE_APP=serf_VERSION_amd64.deb deno test -A --no-check tests/systems/stored_apps.ts`.
  */
 import { decodeBase64 } from "../../lib/base/base64.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
@@ -37,6 +37,8 @@ if (STORED_PACKAGE !== undefined) {
     await Deno.copyFile(STORED_PACKAGE, `${shared}/released.deb`);
     await host.run(`dpkg -i /shared/released.deb && ${SET_UP} && printf %s ${quoted(ENV)} >/root/.env`);
     await deploy(host, "v1", PROCFILE, "-file=.env");
+    await host.run(`serf app run shop sh -c 'mkdir uploads; echo kept >uploads/photo' &&
+      serf app persist shop uploads && systemctl start shop-web shop-worker`);
     await host.run(`systemctl stop serf && cd / && tar -czf /root/stored.tar.gz ${PATHS}`);
     const version = (await host.run("dpkg-deb -f /shared/released.deb Version")).trim();
     await Deno.writeFile(

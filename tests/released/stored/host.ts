@@ -1,5 +1,5 @@
 /**
- * The host whose files are in this folder, one archive for each release that changed a format. store.ts makes an
+ * The hosts whose files are in this folder, one archive for each release that changed a format. store.ts makes an
  * archive, and ../stored_test.ts starts the current agent on it.
  */
 import { isBefore } from "../../../lib/version.ts";
@@ -20,6 +20,8 @@ const FIRST_WITH = {
   files: "1.5.0",
   signatures: "1.8.0",
   failedMembers: "1.9.0",
+  origins: "2.0.0",
+  rotatedKeys: "2.0.0",
 };
 export type Features = Record<keyof typeof FIRST_WITH, boolean>;
 
@@ -28,6 +30,14 @@ export function featuresOf(version: string): Features {
     Object.entries(FIRST_WITH).map(([name, first]) => [name, !isBefore(version, first)]),
   );
 }
+
+/** Each run leaves a line such as `v1:code of v1:shared`. */
+const SITE_HANDLER = {
+  command: 'echo "$(cat):$(cat "$SERF_FILES/app"):$(cat "$SERF_FILES/.env")" >>"$DIR/site"',
+  events: ["user:site"],
+  retained: true,
+  files: true,
+};
 
 /** Handlers are recognized by their commands, so the commands get the directory from `$DIR`. */
 export async function webSpec(
@@ -45,6 +55,7 @@ export async function webSpec(
     has.records && { command: `${append} # restarts`, events: ["user:upgrade"], restarts: "agent" },
     has.signatures &&
     { command: `${append} # signed`, events: ["user:shop"], ...files, signers: `${directory}/signers` },
+    has.origins && SITE_HANDLER,
   ];
   const config = {
     profile: "local",
@@ -58,6 +69,21 @@ export async function webSpec(
   await Deno.writeTextFile(`${directory}.json`, JSON.stringify(config));
   const args = [`-config-file=${directory}.json`, ...has.history ? [`-history=${directory}/history`] : []];
   return { binary, ...WEB, args, env: { ...env, PATH: "/usr/bin:/bin", DIR: directory } };
+}
+
+/** A host with a snapshot, but no keyring file. It keeps its files in a subdirectory, and deploys only `site`. */
+export async function siteSpec(
+  binary: string,
+  host: typeof PEER,
+  parent: string,
+  env = {},
+): Promise<AgentSpec> {
+  const directory = `${parent}/${host.name}`;
+  const config = { snapshot_path: `${directory}/snapshot`, event_handlers: [SITE_HANDLER] };
+  await Deno.mkdir(directory, { recursive: true });
+  await Deno.writeTextFile(`${directory}.json`, JSON.stringify(config));
+  const args = [...host.args, `-config-file=${directory}.json`];
+  return { binary, ...host, args, env: { ...env, PATH: "/usr/bin:/bin", DIR: directory } };
 }
 
 export async function shell(directory: string, script: string): Promise<void> {

@@ -6,7 +6,7 @@
 import { resolve } from "node:path";
 import { KEY, OTHER_KEY } from "../../interop/parity/command_lines.ts";
 import { commandAt, eventually, PATIENCE_MS, sleep, withAgents } from "../../lab/agents.ts";
-import { featuresOf, GONE, PEER, shell, WEB, webSpec } from "./host.ts";
+import { featuresOf, GONE, PEER, shell, siteSpec, WEB, webSpec } from "./host.ts";
 
 /** Longer than the delay of any write. */
 const FLUSH_MS = 12_000;
@@ -24,7 +24,7 @@ await shell(
 );
 
 await withAgents(async (start) => {
-  const peer = await start({ binary, ...PEER });
+  const peer = await start(has.origins ? await siteSpec(binary, PEER, directory) : { binary, ...PEER });
   const web = await start(await webSpec(binary, has, directory));
   const gone = await start({ binary, ...GONE });
   const run = (command, ...args) => commandAt(binary, web, command, ...args);
@@ -54,6 +54,15 @@ await withAgents(async (start) => {
     );
     await rollOut("shop", payload, `-file=${parent}/serf.sig`);
   }
+  if (has.origins) {
+    const secret = async (content) => {
+      await Deno.writeTextFile(`${parent}/${content}`, content);
+      return `-file=.env=${parent}/${content}`;
+    };
+    await rollOut("site", "v1", "-retain", await secret("shared"));
+    await rollOut("site", "v1", `-node=${WEB.name}`, await secret("own"));
+    for (const { name } of [WEB, PEER]) await rollOut("site", "v2", `-node=${name}`, "-keep-files");
+  }
   await Deno.writeTextFile(`${directory}/hold`, "");
   for (const payload of ["running", "queued"]) await run("event", "-coalesce=false", "job", payload);
   await gone.kill();
@@ -71,5 +80,8 @@ await withAgents(async (start) => {
   await Deno.remove(`${directory}/hold`);
   await upgrade;
 });
-await shell(directory, `tar --owner=0 --group=0 -czf '${import.meta.dirname}/${version}.tar.gz' .`);
+await shell(
+  directory,
+  `rm -f peer.json; tar --owner=0 --group=0 -czf '${import.meta.dirname}/${version}.tar.gz' .`,
+);
 await Deno.remove(parent, { recursive: true });
