@@ -136,6 +136,6 @@ async function checkSecrets(run, read, start, directory, env): Promise<void> {
   deepEqual(await read("peer/site"), [...ofPeer, "v3:code of v3:shared", "v2:code of v2:shared"]);
   const late = { name: "late", host: "127.0.60.4", args: [...PEER.args, `-join=${PEER.host}`] };
   await start(await siteSpec(OURS, late, directory, env));
-  const ran = () => read("late/site").then(([line]) => line, () => "");
+  const ran = () => read("late/site").then(([line]) => line !== "" && line, () => false);
   equal(await eventually("the new host catches up", PATIENCE_MS, ran), "v2:code of v2:shared");
 }
