@@ -81,24 +81,6 @@ function withFieldsOf(known: unknown, value: unknown): unknown {
   return Object.fromEntries(Object.keys(known).map((key) => [key, part(key)]));
 }
 
-const STILL_RETAINED =
-  "'v1' is still retained, so new hosts will get it. To replace it, roll out to all hosts with -retain";
-
-/** What a new client adds on purpose. Its JSON has every warning, and through a new leader it retains by default. */
-function corrected({ args, code, output }: Result, isLeaderNew: boolean): Result {
-  if (typeof output !== "string") {
-    const warns = args.includes("-node=web") || (!isLeaderNew && args.endsWith("bad"));
-    return { args, code, output: warns ? { ...output as object, warnings: [STILL_RETAINED] } : output };
-  }
-  const ending = {
-    "deploy bad": ". Not retained",
-    "-check-timeout=1s deploy broken": ". Not retained",
-    "deploy v3": ". Retained",
-    "-dry-run deploy v4": ". It replaces the retained version",
-  }[args];
-  return { args, code, output: isLeaderNew && ending ? `${output.trimEnd()}${ending}\n` : output };
-}
-
 testReleased(
   "every mix of old and new client, leader and target gives the same output and exit code",
   async ({ ours, theirs }) => {
@@ -114,10 +96,7 @@ testReleased(
     deepEqual(released.map(({ args, code }) => [args, code]), [...ALL_ALIVE, ...TARGET_DOWN]);
     deepEqual(
       mixes.map((mix, index) => ({ mix, results: withFieldsOf(released, results[index]) })),
-      mixes.map((mix) => ({
-        mix,
-        results: mix[0] === ours ? released.map((result) => corrected(result, mix[1] === ours)) : released,
-      })),
+      mixes.map((mix) => ({ mix, results: released })),
     );
   },
 );

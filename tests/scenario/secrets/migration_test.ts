@@ -84,7 +84,13 @@ testUpgrade(
   "migration: sets that differ only in a secret are one build",
   `hosts p1 s1; v1 R app=a1 env=P1; v1 K env=S1 @S; upgrade; v2 app=a2; rb => p1=v1[a1+P1] s1=v1[a1+S1];
   up s2 => p1=v1[a1+P1] s1=v1[a1+S1] s2=v1[a1+S1]`,
-  "hosts p1 s1; v1 R app=a1 env=P1; v1 K env=S1 @S; upgrade; restart => p1=v1[a1+P1] s1=v1[a1+S1]",
+);
+
+testUpgrade(
+  "migration: until their next version, groups restart one at a time",
+  `hosts p1 s1; v1 R app=a1 env=P1; v1 K env=S1 @S; upgrade; restart => same ! serf app restart -node=p1 shop;
+  restart @p1 => p1=v1[a1+P1] s1=v1[a1+S1]; restart @s1 => p1=v1[a1+P1] s1=v1[a1+S1];
+  v2 app=a2; restart => p1=v2[a2+P1] s1=v2[a2+S1]`,
 );
 
 const ZONES =
