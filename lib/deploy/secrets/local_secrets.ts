@@ -32,7 +32,7 @@ import {
   type SendsRequest,
 } from "./calls.ts";
 import { digestOf, Inquiry } from "./inquiry.ts";
-import { hasFile, migrateRuns, type OldRun, runsToMigrate } from "./migration.ts";
+import { hasFile, migrateRuns, type OldRun, runsToMigrate, sendsOfSet } from "./migration.ts";
 import { SendLog } from "./send_log.ts";
 
 /** With the sends, the runs and the copies must fit in one reply. */
@@ -133,7 +133,8 @@ export class LocalSecrets {
    */
   migrate(name: string, more: readonly string[] = []): void {
     const { records, store, cluster } = this.#options;
-    if (!store.isReady() || !records.of(name).runs.some(({ files }) => files)) return;
+    if (!store.isReady()) return;
+    if (!records.of(name).runs.some(({ files }) => files)) return this.#migrateRetained(name);
     for (const file of new Set([...this.filesOf(name), ...more])) {
       const runs = runsToMigrate(records.markedRuns(name), file, this.log.of(name));
       if (runs.length === 0) continue;
@@ -142,6 +143,19 @@ export class LocalSecrets {
       this.log.add(name, sends);
       runs.forEach(({ recorded }, index) =>
         records.put(records.of(name), { ...recorded, secrets: [...recorded.secrets ?? [], uses[index]!] })
+      );
+    }
+  }
+
+  /** A restore from a backup may leave out the records. */
+  #migrateRetained(name: string): void {
+    const { store } = this.#options;
+    const { set, stamp = 0 } = store.retained(name) ?? {};
+    if (set === undefined || !store.hasWhole(set)) return;
+    for (const file of this.filesOf(name).values().filter((file) => hasFile(set, file))) {
+      this.log.add(
+        name,
+        sendsOfSet(file, { set, key: store.keyOf(set, file)!, stamp, retainedStamp: stamp }),
       );
     }
   }

@@ -32,6 +32,10 @@ export interface OldRun {
   readonly sender: Pick<Send, "by" | "atMs" | "from">;
 }
 
+type SetUse = Pick<OldRun, "set" | "key" | "stamp" | "retainedStamp"> & Partial<Pick<OldRun, "sender">>;
+
+const NOBODY = { by: "", from: "", atMs: 0 };
+
 /** A host that never had the file has nothing to migrate, unless it must stay without one that once went to all hosts. */
 export function runsToMigrate(all: readonly MarkedRun[], file: string, sends: readonly Send[]): MarkedRun[] {
   const useIn = ({ recorded }: MarkedRun) => recorded.secrets?.find((use) => use.file === file);
@@ -60,10 +64,10 @@ export function migrateRuns(
   const host = { name: self, groups: new Set<string>() };
   const sends: Send[] = [];
   const uses = runs.map((run, index): SecretUse => {
-    const { set, key, stamp, sender } = run;
+    const { set, key, stamp } = run;
     const hadNone = runs.slice(0, index + 1).every((each) => each.key === DROPPED);
     if (hadNone && index < runs.length - 1) return { file, key, send: "" };
-    const found = [...grantedSends(set, file, key, sender), ...retainedSends(file, run)];
+    const found = sendsOfSet(file, run);
     const own = found.filter(({ to }) => selects(to, host)).sort(byRank).at(-1) ??
       ownSend(self, file, runs.slice(...streakAt(runs, index)));
     // A host that went back to an earlier copy must not move forward again.
@@ -75,12 +79,17 @@ export function migrateRuns(
   return { sends, uses };
 }
 
+/** The sends that follow from a set, whichever host has it. */
+export function sendsOfSet(file: string, use: SetUse): Send[] {
+  return [...grantedSends(use.set, file, use.key, use.sender), ...retainedSends(file, use)];
+}
+
 /** One send for each command that gave the file to some hosts. An edit takes the place of the original's sends. */
 export function grantedSends(
   { origins }: SentSet,
   file: string,
   key: string,
-  sender: OldRun["sender"] = { by: "", from: "", atMs: 0 },
+  sender = NOBODY,
 ): Send[] {
   const grants = grantsOf(origins?.grants, file);
   const edited = Math.max(0, ...grants.filter(({ over }) => over !== undefined).map(({ stamp }) => stamp));
@@ -105,7 +114,7 @@ export function mayHideSecret({ files, origins }: SentSet, secrets: ReadonlySet<
 /** New hosts got the retained set. Where origins tell who else was sent the file, that overrules nobody. */
 function retainedSends(
   file: string,
-  { set: { origins }, key, stamp: requested, retainedStamp: stamp, sender }: OldRun,
+  { set: { origins }, key, stamp: requested, retainedStamp: stamp, sender = NOBODY }: SetUse,
 ): Send[] {
   const grants = origins?.grants.filter(({ names }) => names.includes(file)) ?? [];
   const isForAll = grantsOf(grants, file).some(({ hosts, over }) =>
