@@ -79,7 +79,7 @@ export class FileChoice {
     const { members, facts, inquiry } = fleet;
     const settings = this.#asked;
     if (inquiry === undefined) return settings;
-    const history = await askHistory(this.#leader, fleet, settings, members);
+    const history = await askHistory(this.#leader, fleet, settings);
     const { version, namedFiles, dropped = [], keepFiles } = settings;
     const secretNames = inquiry.files;
     const command: Command = {

@@ -12,7 +12,7 @@ import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { HISTORY, type HostFacts, PAYLOAD } from "../peers/calls.ts";
 import { askTwice } from "../../peers/peer_calls.ts";
 import { type DeploymentHistory, type MemberHistory, quoted, withLateCatchUps } from "../rollback/history.ts";
-import type { Fleet, SelectedMembers } from "./fleet.ts";
+import type { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { withLostFiles } from "./lost_files.ts";
 
@@ -22,18 +22,14 @@ const HOLDERS_MAX = 8;
 /** Collects the history of this member and of every member that has reported its facts. */
 export async function askHistory(
   leader: LeaderContext,
-  { facts }: Fleet,
+  { facts, members }: Fleet,
   settings: Settings,
-  members: SelectedMembers,
 ): Promise<DeploymentHistory> {
   const { cluster, retained } = leader;
   const { name } = settings;
-  const ask = (member: string) => askMember(leader, member, name, facts.get(member));
+  const ask = (member: string) => askTwice(() => askMember(leader, member, name, facts.get(member)));
   const asked = new Set([cluster.roster.localMember().name, ...facts.keys()]);
-  const answers = await cluster.calls.askEach(
-    [...asked],
-    (member) => askTwice(() => ask(member)),
-  );
+  const answers = await cluster.calls.askEach([...asked], ask);
   const targets = new Set(members.targets);
   const isSilent = (member: MemberRecord) => {
     const told = facts.get(member.name);

@@ -13,7 +13,7 @@ import type { RolloutPlan } from "../model/progress.ts";
 import type { CommonRequest, Settings } from "../model/request.ts";
 import { NO_STAMP } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
-import { Fleet, type SelectedMembers } from "./fleet.ts";
+import { Fleet } from "./fleet.ts";
 import { checkPlainWords, selectByTags, whyNobody } from "../model/tag_filters.ts";
 import type { LeaderContext } from "./leader_context.ts";
 
@@ -23,6 +23,7 @@ const TOGETHER_MS = 120_000;
 export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
 
 /**
+ * Sets `fleet.members`.
  * @param asksAll false to ask only the members that could match the filters.
  * @throws {Error} if the selection is invalid, or probably not what the user meant.
  */
@@ -31,7 +32,7 @@ export async function findMembers(
   fleet: Fleet,
   { filterNodes, alsoNodes, ...settings }: Settings,
   asksAll: boolean,
-): Promise<SelectedMembers> {
+): Promise<void> {
   const filterTags = new Map(Object.entries(settings.filterTags));
   const unknown = filterNodes.find((name) => roster.member(name) === undefined);
   if (unknown !== undefined) throw new Error(`The cluster has no member '${unknown}'`);
@@ -66,7 +67,7 @@ export async function findMembers(
   const selected = await select();
   const isTarget = ({ name }: MemberRecord) => fleet.facts.get(name)?.isTarget;
   const targets = [...selected].filter(isTarget);
-  return fleet.members = {
+  fleet.members = {
     all,
     selected: [...selected],
     targets: namesOf(targets),
@@ -154,11 +155,8 @@ export function absentOf(fleet: Fleet, members: readonly MemberRecord[]): Absent
  * The members outside the selection that lack this version or have not answered. They could deploy it at once if it
  * were retained.
  */
-export function behindOutside(
-  fleet: Fleet,
-  { all, selected, outside }: SelectedMembers,
-  version: string,
-): string[] {
+export function behindOutside(fleet: Fleet, version: string): string[] {
+  const { all, selected, outside } = fleet.members;
   const inside = new Set(selected);
   const { silent } = absentOf(fleet, all.filter((member) => !inside.has(member)));
   return [...outside.filter((name) => fleet.facts.get(name)!.current !== version), ...silent];
@@ -185,7 +183,8 @@ export function replacesValue(
  * True if this agent may be on the minority side of a network partition. Members outside the selection count only if
  * this agent is cut off from most of the cluster.
  */
-export function isMinority(fleet: Fleet, { all, selected, targets, outside }: SelectedMembers): boolean {
+export function isMinority(fleet: Fleet): boolean {
+  const { all, selected, targets, outside } = fleet.members;
   const lostOf = (members: readonly MemberRecord[]) => {
     const possible = members.filter(hasExtension);
     const failed = possible.filter(({ status }) => status === MemberStatus.failed);

@@ -65,7 +65,8 @@ export async function findValueFault(leader: LeaderContext, ending: Ending): Pro
 async function askAll(leader: LeaderContext, settings: Settings): Promise<DeploymentHistory> {
   const all = { ...settings, filterNodes: [], filterTags: {} };
   const fleet = new Fleet(leader.cluster, all);
-  return await askHistory(leader, fleet, all, await findMembers(leader, fleet, all, true));
+  await findMembers(leader, fleet, all, true);
+  return await askHistory(leader, fleet, all);
 }
 
 /**

@@ -19,7 +19,7 @@ import { decideRetention, leftOutBy } from "../rollback/retention.ts";
 import { brokenByRollback, routesOf } from "../rollback/routes.ts";
 import { rollbackWarnings } from "../rollback/warnings.ts";
 import { changedFiles } from "./changed_files.ts";
-import { Fleet, type SelectedMembers } from "../fleet/fleet.ts";
+import { Fleet } from "../fleet/fleet.ts";
 import { askHistory, payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { RollbackAdvice } from "./rollback_advice.ts";
@@ -34,19 +34,17 @@ export async function planRollback(
   leader: LeaderContext,
   fleet: Fleet,
   settings: Settings,
-  members: SelectedMembers,
   plan: RolloutPlan,
   until: Revision | undefined,
 ): Promise<RolloutPlan> {
-  const history = await askHistory(leader, fleet, settings, members);
+  const history = await askHistory(leader, fleet, settings);
   const mark = markOf(settings, until);
   const routes = routesOf(history, mark);
-  const { isAutomatic = false } = settings;
+  const { isAutomatic = false, undoesRotation = false } = settings;
 
-  const facts = { fleet, members, history };
+  const facts = { fleet, history };
   const state = fleetStateOf(facts, identityOf(settings), isAutomatic);
   const retention = decideRetention(history, routes, { ...state, hasStarted: until !== undefined });
-  const { undoesRotation = false } = settings;
   if (!undoesRotation) {
     checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
   }
@@ -72,7 +70,7 @@ export async function planRollback(
   const isDone = running.size === 0 && !retains && !isAutomatic && !undoesRotation;
   const advice = isDone && await new RollbackAdvice(leader, settings, facts).afterAutoRollback(mark);
   // Groups with different files roll back one at a time, and only the last command can tell what stays retained.
-  const isLastGroup = members.outside.every((name) =>
+  const isLastGroup = fleet.members.outside.every((name) =>
     history.value?.version !== settings.version && fleet.facts.get(name)!.good?.version === settings.version
   );
   const wayBack: RollbackPlan = {
@@ -92,7 +90,7 @@ export async function planRollback(
     failing: [...new Set([...state.failing, ...routes.stranded])],
     // The plan lists the hosts that it skips as `current`.
     current: staying,
-    outside: [...staying.filter((name) => state.current.has(name)), ...members.outside],
+    outside: [...staying.filter((name) => state.current.has(name)), ...fleet.members.outside],
     ...routes.forgotten.length > 0 && { forgotten: routes.forgotten },
     warnings: [
       ...plan.warnings,

@@ -142,7 +142,7 @@ async function rollbackSettings(
   word: string | undefined,
   failed?: { readonly revision: Revision; readonly isRotation: boolean },
 ): Promise<Settings> {
-  const { history, fleet: { inquiry }, members } = facts;
+  const { history, fleet: { inquiry, members } } = facts;
   const isAutomatic = failed !== undefined;
   const secrets = await inquiry?.secrets();
   const rotation = secrets && word === undefined && failed?.isRotation !== false
