@@ -35,7 +35,6 @@ import type { RollbackRequest, RolloutRequest } from "./model/request.ts";
 import type { Cluster } from "./peers/cluster.ts";
 import type { PeerCalls } from "../peers/peer_calls.ts";
 import { newestRevision } from "./records/handler_cursors.ts";
-import { HeardRollouts } from "./records/heard_rollouts.ts";
 import { backupOf, restoreBackups } from "./records/cursor_backup.ts";
 import { recordOfDelivery } from "./records/migrations.ts";
 import { awayTimes, type NameRecord } from "./records/record.ts";
@@ -99,13 +98,12 @@ export class Deployments implements RunAdmitter {
     this.files = this.#openFiles();
 
     const host = this.#createHost();
-    this.#state = new HostState(cluster, host);
+    this.#state = new HostState(host);
     this.#hostReport = new HostReport(host, this.#state, options.fileSupport);
     this.#restoreCursors();
     // Read these times before creating the deployer, which updates the records of the runs that it resumes.
     const awayMs = awayTimes(this.#records.all, clock.wallMs());
-    const heard = new HeardRollouts(clock, extras);
-    this.#deployer = new Deployer(cluster, host, this.#state);
+    this.#deployer = new Deployer(host, this.#state);
 
     const context: LeaderContext = {
       cluster,
@@ -117,10 +115,10 @@ export class Deployments implements RunAdmitter {
       awayMs,
     };
     this.#leader = new Leader(context, options.logger, options.history);
-    const target = new RolloutTarget(cluster, host, this.#state, this.#deployer, this.#leases, heard);
+    const target = new RolloutTarget(host, this.#state, this.#deployer);
     target.serve();
-    new SurveyAnswers(cluster, host, this.#state, this.#leader, heard).serve();
-    new StopAnswers(cluster, host, this.#state, this.#leader, this.#leases, target.process).serve();
+    new SurveyAnswers(host, this.#state, this.#leader).serve();
+    new StopAnswers(host, this.#state, this.#leader, target.process).serve();
     this.survey = once(async () => new (await import("./status/survey.ts")).Survey(context));
     this.#warnOfHandlers();
   }
@@ -265,6 +263,8 @@ export class Deployments implements RunAdmitter {
     const { serf, handlers, services, platform, startFault } = this.#options;
     const { retained, files } = this;
     return {
+      cluster: this.#cluster,
+      leases: this.#leases,
       handlers,
       services,
       records: this.#records,
@@ -274,7 +274,6 @@ export class Deployments implements RunAdmitter {
       clock: platform.clock,
       platform,
       logger: this.#logger,
-      isRollingOut: (name) => this.#leases.running.some((lease) => lease.name === name),
       senderOf: (event) => sourceOf(serf, event) ?? "",
       startFault,
     };

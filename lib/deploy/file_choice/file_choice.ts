@@ -64,7 +64,7 @@ export class FileChoice {
     try {
       return await this.#choose(fleet, PLANNED);
     } catch (error) {
-      if (isDryRun || !this.#leader.leases.running.some(({ name }) => name === this.#asked.name)) throw error;
+      if (isDryRun || !this.#leader.leases.isRollingOut(this.#asked.name)) throw error;
       return this.#asked;
     }
   }

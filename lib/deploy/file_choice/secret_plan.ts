@@ -42,7 +42,7 @@ export async function planSecrets(
   const names = waiting.map(({ host }) => host.name);
   const files = [...new Set(waiting.flatMap(({ awaited }) => awaited))];
   const areAllWaiting = names.length > 0 && names.length === members.targets.length;
-  if (areAllWaiting && !leader.leases.running.some((lease) => lease.name === name)) {
+  if (areAllWaiting && !leader.leases.isRollingOut(name)) {
     const command = commandWith({ settings }, { namedFiles: [...settings.namedFiles, ...files] });
     throw new Error(`No target can deploy, because ${awaitedText(files, listNames(names), command)}`);
   }

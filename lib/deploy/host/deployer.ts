@@ -20,7 +20,6 @@ import { deploymentText, requesterText } from "../model/labels.ts";
 import { DEFAULT_LIMITS, type RunLimits } from "../model/limits.ts";
 import { isOrdered, isSameRevision, revisionOf } from "../../retained/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
-import type { Cluster } from "../peers/cluster.ts";
 import { withRewoundCursor } from "../records/handler_cursors.ts";
 import { emptyBackup } from "../records/cursor_backup.ts";
 import { isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
@@ -55,7 +54,6 @@ export class Deployer {
   holds: readonly Hold[] = [];
   readonly explanations: Explanations;
   readonly monitor: PostRunMonitor;
-  readonly #cluster: Cluster;
   readonly #host: Host;
   readonly #state: HostState;
   readonly #runOwner: RunOwner = {
@@ -76,14 +74,13 @@ export class Deployer {
   #isClosed = false;
 
   /** Must be called before the handlers restore their queued events, and before the first health check result. */
-  constructor(cluster: Cluster, host: Host, state: HostState) {
+  constructor(host: Host, state: HostState) {
     const { clock, records, services } = host;
-    this.#cluster = cluster;
     this.#host = host;
     this.#state = state;
     this.explanations = new Explanations(clock, services);
     this.monitor = new PostRunMonitor(host, state, this.explanations);
-    this.#missedSecrets = new MissedSecrets(cluster, host, state, {
+    this.#missedSecrets = new MissedSecrets(host, state, {
       isBusy: (name) => this.#isBusy(name),
       rerun: (request) => this.#runCatchUp(request, drainedBy(state.retainedHandlersOf(request.name))),
       onChecked: () => this.review(),
@@ -101,8 +98,7 @@ export class Deployer {
    * or health checks change.
    */
   review(): void {
-    const { clock, retained, records, handlers } = this.#host;
-    const { roster } = this.#cluster;
+    const { cluster: { roster }, clock, retained, records, handlers } = this.#host;
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
     this.#missedSecrets.review(
@@ -243,7 +239,7 @@ export class Deployer {
     const deployment = this.#state.deploymentStateOf(name);
     // Once a run is open, its handler's queue determines its order relative to other runs.
     if (trigger !== "event") return { ...deployment, openRevisions: [], hasEvents: false };
-    return { ...deployment, knowsValues: deployment.knowsValues || isAlone(this.#cluster.roster) };
+    return { ...deployment, knowsValues: deployment.knowsValues || isAlone(this.#host.cluster.roster) };
   }
 
   /**
@@ -251,8 +247,7 @@ export class Deployer {
    * until then it serves no one, even if its tags are set.
    */
   #noteServing(): void {
-    const { roster } = this.#cluster;
-    const { records, retained, services } = this.#host;
+    const { cluster: { roster }, records, retained, services } = this.#host;
     const counts = this.#catchingUp.length === 0 || retained.isSynced ||
       retained.table.values.length > 0 && peersOf(roster).length === 0;
     if (counts) records.onServed(services.serving);
@@ -330,7 +325,7 @@ export class Deployer {
   /** True while a rollout or a run of this event is under way, or a catch-up is due. */
   #isBusy(name: string): boolean {
     const { openRevisions, hasEvents, value } = this.#state.deploymentStateOf(name);
-    return this.#host.isRollingOut(name) || openRevisions.length > 0 || hasEvents ||
+    return this.#host.leases.isRollingOut(name) || openRevisions.length > 0 || hasEvents ||
       value !== undefined && this.#needsFiles(value);
   }
 
@@ -346,19 +341,15 @@ export class Deployer {
 
   /** @param guarded the services that must be able to spare this host before it drains. If empty, there is no wait. */
   async #runCatchUp(request: RunRequest, guarded: readonly string[]): Promise<void> {
-    const { services } = this.#host;
+    const { cluster, services } = this.#host;
     const run = this.#open(request);
     const find = (tags: Tags) =>
       this.#state.retainedHandlersOf(request.name, tags)
         .filter((handler) => runVerdict(run.request, handler, this.#deploymentStateOf(run)).action === "run");
     const serving = services.namesOf(guarded).filter((service) => services.serving.includes(service));
     const checkMs = checkMsOf(this.#state.retainedHandlersOf(request.name)) || DEFAULT_LIMITS.checkMs;
-    await whenSpare(
-      this.#cluster,
-      run.request,
-      serving,
-      () => this.#deploy(run, { ...DEFAULT_LIMITS, checkMs }, find),
-    );
+    const deploy = () => this.#deploy(run, { ...DEFAULT_LIMITS, checkMs }, find);
+    await whenSpare(cluster, request, serving, deploy);
     this.#state.runs.delete(run);
     this.review();
   }

@@ -15,13 +15,18 @@ import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { HostServices } from "../../checks/host_services.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
+import type { GrantedLeases } from "../leases/granted_leases.ts";
+import type { Cluster } from "../peers/cluster.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../../retained/retained_values.ts";
 import type { BootPlatform } from "./boot.ts";
 import type { HostHistory } from "./host_history.ts";
 
-/** The local resources that runs use. */
+/** The resources that runs use. */
 export interface Host {
+  readonly cluster: Cluster;
+  /** The leases that this member has granted. */
+  readonly leases: GrantedLeases;
   readonly handlers: EventHandlers;
   readonly services: HostServices;
   readonly records: Records;
@@ -31,8 +36,6 @@ export interface Host {
   readonly clock: Clock;
   readonly platform: BootPlatform;
   readonly logger: Logger;
-  /** True while a rollout of this event has a lease on this member. */
-  isRollingOut(name: string): boolean;
   /** Returns the name of the member that sent the event, or "" if unknown. */
   senderOf(event: UserEvent): string;
   /** Returns the reason why the agent would fail to restart, or "" if it can restart. */

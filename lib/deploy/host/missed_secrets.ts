@@ -6,7 +6,6 @@ import { Timer } from "../../base/timer_heap.ts";
 import { REPEATED_MAX } from "../file_sets/set_search.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { isAlone } from "../../peers/roster.ts";
-import type { Cluster } from "../peers/cluster.ts";
 import { begunRuns } from "../records/record.ts";
 import { differingSecrets } from "../secrets/choice.ts";
 import type { Host } from "./host.ts";
@@ -34,14 +33,12 @@ interface Watch {
 }
 
 export class MissedSecrets {
-  readonly #cluster: Cluster;
   readonly #host: Host;
   readonly #state: HostState;
   readonly #owner: SecretsOwner;
   readonly #watches = new Map<string, Watch>();
 
-  constructor(cluster: Cluster, host: Host, state: HostState, owner: SecretsOwner) {
-    this.#cluster = cluster;
+  constructor(host: Host, state: HostState, owner: SecretsOwner) {
     this.#host = host;
     this.#state = state;
     this.#owner = owner;
@@ -102,7 +99,7 @@ export class MissedSecrets {
       from: "",
       ...last.files ? { files: last.files.id } : { hasNoFiles: true },
     });
-    watch.isDue &&= hasRun && (!isSettled || isAlone(this.#cluster.roster));
+    watch.isDue &&= hasRun && (!isSettled || isAlone(this.#host.cluster.roster));
     if (!watch.isChecked) {
       watch.isChecked = true;
       this.#owner.onChecked();

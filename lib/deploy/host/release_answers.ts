@@ -21,36 +21,33 @@ import {
   RECORD_RELEASE,
   RECORD_RESULT,
 } from "../peers/calls.ts";
-import type { Cluster } from "../peers/cluster.ts";
 import type { Deployer } from "./deployer.ts";
 import type { Host } from "./host.ts";
 
 export class ReleaseAnswers {
-  readonly #cluster: Cluster;
   readonly #host: Host;
   readonly #deployer: Deployer;
 
-  constructor(cluster: Cluster, host: Host, deployer: Deployer) {
-    this.#cluster = cluster;
+  constructor(host: Host, deployer: Deployer) {
     this.#host = host;
     this.#deployer = deployer;
   }
 
   serve(): void {
-    const { calls } = this.#cluster;
+    const { cluster: { calls, order, roster }, records } = this.#host;
     calls.serve(RECORD_RELEASE, ({ name, release, role }) => {
       this.record(name, release, role);
       return {};
     });
     calls.serve(RECORD_OUTCOME, ({ name, outcome }) => {
       if (isValidName(name) && isValidOutcome(outcome)) {
-        this.#cluster.order.observeStamp(name, revisionOfOutcome(outcome).stamp);
-        this.#host.records.releases.addOutcome(name, outcome, this.#cluster.roster.localMember().name);
+        order.observeStamp(name, revisionOfOutcome(outcome).stamp);
+        records.releases.addOutcome(name, outcome, roster.localMember().name);
       }
       return {};
     });
     calls.serve(RECORD_RESULT, ({ name, rollout }) => {
-      if (isValidName(name)) this.#host.records.lastRollouts.add(name, rollout);
+      if (isValidName(name)) records.lastRollouts.add(name, rollout);
       return {};
     });
     calls.serve(MARK_RUNS, ({ name, mark }) => {
@@ -84,7 +81,7 @@ export class ReleaseAnswers {
 
   record(name: string, release: Release, role: Role): void {
     if (!isValidName(name) || !isValidRelease(release)) return;
-    this.#cluster.order.observeStamp(name, release.revision.stamp);
+    this.#host.cluster.order.observeStamp(name, release.revision.stamp);
     const { records: { releases, lastRollouts }, retained, files, clock } = this.#host;
     // The new release may replace the retained value. A later rollback still needs to know that the old value applied
     // to every host.
@@ -98,7 +95,7 @@ export class ReleaseAnswers {
   #mark(name: string, mark: RollbackMark): void {
     const { records, history } = this.#host;
     if (!isValidName(name) || !isValidMark(mark)) return;
-    this.#cluster.order.observeStamp(name, mark.until!.stamp);
+    this.#host.cluster.order.observeStamp(name, mark.until!.stamp);
     // A member that is not a target receives only the revision.
     if (mark.versions.length === 0 && mark.to === undefined) return;
     const runs = history.runsOf(name);

@@ -6,6 +6,7 @@ import type { ExtraFile } from "../../support/extra_file.ts";
 import { LineFile, type LineFormat } from "../../support/line_file.ts";
 import { isLamportTime } from "../../retained/entry.ts";
 import { isValidRevision } from "../../retained/revision.ts";
+import { HeardRollouts } from "./heard_rollouts.ts";
 import { LastRollouts } from "./last_rollouts.ts";
 import { type MarkedRun, markRuns, withinLimit } from "./marked_runs.ts";
 import { withCause } from "./migrations.ts";
@@ -73,6 +74,7 @@ export class Records {
   readonly isFirstStart: boolean;
   readonly releases: ReleaseLog;
   readonly lastRollouts: LastRollouts;
+  readonly heard: HeardRollouts;
   readonly #options: RecordsOptions;
   readonly #file: LineFile<Line> | undefined;
   readonly #extras: RunExtras;
@@ -101,6 +103,7 @@ export class Records {
     this.isFirstStart = host === undefined;
     this.releases = new ReleaseLog(options.extras, isForeign);
     this.lastRollouts = new LastRollouts(options.extras, options.clock, isForeign);
+    this.heard = new HeardRollouts(clock, options.extras);
     this.#host = host?.node === node
       ? host
       : { node, isNew: isNewHost || host !== undefined, served: [], leading: "" };

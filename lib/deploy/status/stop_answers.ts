@@ -5,41 +5,28 @@ import type { Host } from "../host/host.ts";
 import type { HostState } from "../host/host_state.ts";
 import type { Run } from "../host/run.ts";
 import type { Leader } from "../leader/leader.ts";
-import type { GrantedLeases } from "../leases/granted_leases.ts";
 import type { Lease } from "../leases/lease.ts";
 import { failureOf, FIXED_TEXTS } from "../model/failure.ts";
 import { userOf } from "../model/labels.ts";
 import { requesterText } from "../model/run_text.ts";
 import { GET_TICKET, STOP, type StopReply, type StopRequest } from "../peers/calls.ts";
-import type { Cluster } from "../peers/cluster.ts";
 
 export class StopAnswers {
-  readonly #cluster: Cluster;
   readonly #host: Host;
   readonly #state: HostState;
   readonly #leader: Leader;
-  readonly #leases: GrantedLeases;
   /** Tells this process's tickets from those of an earlier one, whose clock had another origin. */
   readonly #process: number;
 
-  constructor(
-    cluster: Cluster,
-    host: Host,
-    state: HostState,
-    leader: Leader,
-    leases: GrantedLeases,
-    process: number,
-  ) {
-    this.#cluster = cluster;
+  constructor(host: Host, state: HostState, leader: Leader, process: number) {
     this.#host = host;
     this.#state = state;
     this.#leader = leader;
-    this.#leases = leases;
     this.#process = process;
   }
 
   serve(): void {
-    const { calls, clock } = this.#cluster;
+    const { calls, clock } = this.#host.cluster;
     calls.serve(GET_TICKET, () => ({ process: this.#process, atMs: clock.nowMs() }));
     calls.serve(STOP, (request) => this.#stop(request));
   }
@@ -72,10 +59,10 @@ export class StopAnswers {
     { name, targets, kill, sparesWaiting, spared }: StopRequest,
     beforeMs: number,
   ): { stamps: number[]; away: string[] } {
-    const { roster } = this.#cluster;
-    const running = this.#leases.running;
+    const { cluster: { roster }, leases } = this.#host;
+    const running = leases.running;
     const orphans: Lease[] = [];
-    const stamps = this.#leases.revoke(name, beforeMs, (lease, stamp) => {
+    const stamps = leases.revoke(name, beforeMs, (lease, stamp) => {
       const isTarget = lease.claims.length > 0;
       if (targets !== undefined && !(isTarget && targets.includes(roster.localMember().name))) return false;
       const leader = roster.member(lease.from);
@@ -85,7 +72,7 @@ export class StopAnswers {
       if (running.includes(lease)) orphans.push(lease);
       return true;
     });
-    for (const { ownerId } of orphans) this.#leases.revokeBatch(ownerId);
+    for (const { ownerId } of orphans) leases.revokeBatch(ownerId);
     return { stamps, away: orphans.map(({ from }) => from) };
   }
 }
