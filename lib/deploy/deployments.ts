@@ -87,7 +87,8 @@ export class Deployments implements RunAdmitter {
   /** Must be called before the handlers restore their queued events, and before the first health check result. */
   constructor(options: DeploymentsOptions) {
     const { serf, calls, platform: { clock, random }, extras } = options;
-    const cluster: Cluster = { roster: serf, calls, order: new EventOrder(serf), clock, random };
+    const self = serf.localMember().name;
+    const cluster: Cluster = { self, roster: serf, calls, order: new EventOrder(serf), clock, random };
 
     this.#options = options;
     this.#cluster = cluster;
@@ -234,13 +235,11 @@ export class Deployments implements RunAdmitter {
   }
 
   #openRecords(): Records {
-    const { serf, platform: { clock }, logger, extras, recordStorage } = this.#options;
+    const { logger, extras, recordStorage } = this.#options;
+    const { clock, self: node } = this.#cluster;
     const isKept = (name: string) => this.retained.table.valueOf(name) !== undefined;
     const onChanged = (record: NameRecord) => this.#onRecord(record);
-    return new Records(
-      { clock, logger, extras, node: serf.localMember().name, isKept, onChanged },
-      recordStorage,
-    );
+    return new Records({ clock, logger, extras, node, isKept, onChanged }, recordStorage);
   }
 
   #openFiles(): LocalSetManager {

@@ -99,7 +99,7 @@ export class FileChoice {
       ...uploaded,
       ...dropped.filter((file) => secretNames.has(file)).map((file) => ({ file, key: DROPPED })),
     ];
-    const { cluster: { clock, roster }, files: { secrets: { log } } } = this.#leader;
+    const { cluster: { clock, self }, files: { secrets: { log } } } = this.#leader;
     const to = sent.length === 0
       ? {}
       : await selectorOf(settings, members.selected.map((each) => inquiry.tagged(each)), clock);
@@ -111,7 +111,7 @@ export class FileChoice {
       requested: turn.requested.stamp,
       ...namesVersion(command) && { cameWith: version },
       by: settings.by,
-      from: roster.localMember().name,
+      from: self,
       atMs: Math.round(clock.wallMs()),
       undone: [],
     };
@@ -157,7 +157,7 @@ export class FileChoice {
 
   /** @throws {Error} if this host has missed a secret, or if the secret has changed since the first call. */
   #sharedWith(secrets: Secrets): NonNullable<ReturnType<typeof sharedWith>> {
-    const self = this.#leader.cluster.roster.localMember().name;
+    const { self } = this.#leader.cluster;
     const editor = secrets.hosts.get(self);
     if (!editor?.runs.length) {
       throw new Error(`This agent's host has no version of ${this.#asked.name}. Use another host`);
@@ -214,10 +214,7 @@ export class FileChoice {
     names: readonly string[] = [],
     [edit]: readonly SecretCopy[],
   ): NonNullable<Settings["kept"]> {
-    const key = keyIn(
-      secrets.hosts.get(this.#leader.cluster.roster.localMember().name)?.runs.at(-1),
-      ENV_FILE,
-    );
+    const key = keyIn(secrets.hosts.get(this.#leader.cluster.self)?.runs.at(-1), ENV_FILE);
     return {
       from: `${this.#asked.version}@${this.#keepFrom}`,
       names: edit === undefined && key !== DROPPED ? [ENV_FILE, ...names] : names,

@@ -203,7 +203,7 @@ export class LocalSetManager {
    * set until the rollout ends.
    */
   createDistribution(id: number, { name, version, files, keepFiles }: Settings): FileDistribution {
-    const { cluster, serf } = this.#options;
+    const { cluster } = this.#options;
     const findSet = async () => {
       const set = files === "" ? undefined : await this.search.byId({ name, version, id: files }, "");
       if (set === undefined) return undefined;
@@ -212,7 +212,7 @@ export class LocalSetManager {
       const isOrigin = !isListOnly || keepFiles;
       return { set, claim: isOrigin ? this.#claims.claim(set, "", { isOrigin, isListOnly }) : undefined };
     };
-    return new FileDistribution(cluster, { id, name, from: serf.localMember().name }, findSet);
+    return new FileDistribution(cluster, { id, name, from: cluster.self }, findSet);
   }
 
   /** Call this before accepting new files from a client. @throws {Error} if any host could fetch them. */

@@ -51,7 +51,7 @@ export async function admit(local: AdmissionHost, request: RunRequest): Promise<
   if (found === undefined) return undefined;
   const { set, witnesses } = found;
   const { name, trigger, intent, secrets: command } = request;
-  const self = local.cluster.roster.localMember().name;
+  const { self } = local.cluster;
   const hiddenBy = (secrets: ReadonlySet<string>) =>
     set.files.map((file) => file.name).filter((file) => secrets.has(file));
   // Members that run 2.0.0 tell whom a secret was for only through the set's origins.
@@ -107,7 +107,7 @@ async function findSet(local: AdmissionHost, request: RunRequest): Promise<Found
   const { trigger, name, revision, files, from, intent, hasNoFiles, isForSecrets } = request;
   const { version } = versionIn(request);
   const wanted = { name, version, ...isOrdered(revision) && { revision: revision! } };
-  const witnesses = [isForSecrets ? local.cluster.roster.localMember().name : from];
+  const witnesses = [isForSecrets ? local.cluster.self : from];
   if (hasNoFiles || intent === "rollback" && !files) return { set: EMPTY_SET, witnesses };
   if (files) {
     const set = await local.search.byId({ ...wanted, id: files }, from);
@@ -123,7 +123,7 @@ async function findSet(local: AdmissionHost, request: RunRequest): Promise<Found
   const [build, other] = buildsOf(known, own ? [setOf(own)?.id ?? ""] : [], local.retained);
   if (other !== undefined) {
     const flags = [
-      ...selectionFlags({ filterNodes: [local.cluster.roster.localMember().name], filterTags: {} }),
+      ...selectionFlags({ filterNodes: [local.cluster.self], filterTags: {} }),
     ];
     throw new RefusedFiles(
       `other hosts run several builds of ${

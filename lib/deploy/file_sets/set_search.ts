@@ -50,10 +50,10 @@ export class SetSearch {
    * @param likely a member that probably has the set. It is asked right after the local member.
    */
   async byId(request: FindRequest, likely: string): Promise<SentSet | undefined> {
-    const { roster, calls } = this.#cluster;
+    const { self, calls } = this.#cluster;
     const isNamed = ({ match }: FindReply) =>
       match !== undefined && match.id === request.id && isValidSet(match);
-    for (const member of [roster.localMember().name, likely]) {
+    for (const member of [self, likely]) {
       const reply = await calls.ask(member, FIND, request);
       if (reply !== undefined && isNamed(reply)) return reply.match;
     }
@@ -88,9 +88,9 @@ export class SetSearch {
    * @param likely members to ask first, one at a time. The download already knows about them.
    */
   async holders({ digest }: FileSet, likely: readonly string[]): Promise<string[]> {
-    const { roster, calls } = this.#cluster;
+    const { self, calls } = this.#cluster;
     const peers = this.#members().slice(1, REPEATED_MAX).filter((member) => !likely.includes(member));
-    for (const member of likely.filter((name) => name !== roster.localMember().name)) {
+    for (const member of likely.filter((name) => name !== self)) {
       if ((await calls.ask(member, HOLDS, { digest }))?.isWhole) return [member];
     }
     const replies = [
@@ -103,10 +103,10 @@ export class SetSearch {
 
   /** This member, and then the others in a random order. */
   #members(): string[] {
-    const { roster, random } = this.#cluster;
+    const { roster, self, random } = this.#cluster;
     const peers = peersOf(roster);
     shuffle(peers, random);
-    return [roster.localMember().name, ...peers];
+    return [self, ...peers];
   }
 
   /** Asks the members in waves that double in size, until `isEnough` returns true. */

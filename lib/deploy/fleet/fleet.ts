@@ -146,7 +146,7 @@ export class Fleet implements LeaseChannel {
    * @param expected the services that had health checks before the member's run.
    */
   host(name: string, expected: readonly string[] = []): HostEvidence {
-    const { roster } = this.#cluster;
+    const { roster, self } = this.#cluster;
     const member = roster.member(name);
     const facts = this.facts.get(name);
     const { tags } = this.#gossipOf(name);
@@ -172,7 +172,7 @@ export class Fleet implements LeaseChannel {
       failure: facts?.isFailing ? facts.failure || "a check fails" : "",
       isBusy: [...facts?.busy ?? [], ...facts?.held ?? []].some((service) => checks.includes(service)),
       reboots: facts?.reboots ?? false,
-      endsLeader: name === roster.localMember().name && facts?.restarts === true,
+      endsLeader: name === self && facts?.restarts === true,
       current: facts?.current,
       ...(facts?.hasHandlerBehind || this.withOldSecrets.has(name)) && { isBehind: true },
       lastStamp: facts?.lastStamp ?? NO_STAMP,

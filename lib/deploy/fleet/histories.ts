@@ -28,7 +28,7 @@ export async function askHistory(
   const { cluster, retained } = leader;
   const { name } = settings;
   const ask = (member: string) => askTwice(() => askMember(leader, member, name, facts.get(member)));
-  const asked = new Set([cluster.roster.localMember().name, ...facts.keys()]);
+  const asked = new Set([cluster.self, ...facts.keys()]);
   const answers = await cluster.calls.askEach([...asked], ask);
   const targets = new Set(members.targets);
   const isSilent = (member: MemberRecord) => {

@@ -34,7 +34,7 @@ export class ReleaseAnswers {
   }
 
   serve(): void {
-    const { cluster: { calls, order, roster }, records } = this.#host;
+    const { cluster: { calls, order, self }, records } = this.#host;
     calls.serve(RECORD_RELEASE, ({ name, release, role }) => {
       this.record(name, release, role);
       return {};
@@ -42,7 +42,7 @@ export class ReleaseAnswers {
     calls.serve(RECORD_OUTCOME, ({ name, outcome }) => {
       if (isValidName(name) && isValidOutcome(outcome)) {
         order.observeStamp(name, revisionOfOutcome(outcome).stamp);
-        records.releases.addOutcome(name, outcome, roster.localMember().name);
+        records.releases.addOutcome(name, outcome, self);
       }
       return {};
     });

@@ -23,7 +23,7 @@ export function leasesOf(
   sequence = new LeaseSequence(),
 ): HeldLeases {
   const { name, version, files, by } = settings;
-  const owner = { ownerId, name, version, files, by, from: cluster.roster.localMember().name };
+  const owner = { ownerId, name, version, files, by, from: cluster.self };
   return {
     lease: new RolloutLease(cluster, leases, fleet, owner, sequence),
     batchLease: new BatchLease(cluster, owner, sequence),

@@ -207,9 +207,8 @@ export class Leader {
 
   /** Reports a rollout that was interrupted by this agent's restart and will not be resumed. */
   #onCut({ id, name, version, by, isRollback, release }: LedRollout): void {
-    if (release !== undefined) {
-      this.#context.records.releases.cut(name, release, this.#context.cluster.roster.localMember().name);
-    }
+    const { cluster, records } = this.#context;
+    if (release !== undefined) records.releases.cut(name, release, cluster.self);
     this.#led.delete(id);
     this.#log(`A restart of this agent interrupted the rollout of ${deploymentText(name, version)}`);
     const entry = [

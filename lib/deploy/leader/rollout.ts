@@ -19,7 +19,7 @@ import {
 } from "../model/progress.ts";
 import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
 import type { Revision } from "../../retained/revision.ts";
-import { type Cluster, newId } from "../peers/cluster.ts";
+import { newId } from "../peers/cluster.ts";
 import { checkFiles, checkFilesExist, checkRollbackFiles } from "../file_choice/file_plan.ts";
 import { Fleet } from "../fleet/fleet.ts";
 import { checkRecipients } from "../fleet/member_selection.ts";
@@ -346,7 +346,7 @@ export class Rollout {
     return {
       ...this.#state.view(known, this.#controller.deadline.text),
       ...transfer && { sending: transfer },
-      from: selfOf(this.#leader.cluster),
+      from: this.#leader.cluster.self,
       ageMs,
       hasLease,
       ...this.#rollback && { autoRollback: briefOf(this.#rollback.view()) },
@@ -451,7 +451,7 @@ export class Rollout {
     const { lease, batchLease } = this.#leases;
     const { settings } = this.#state;
     batchLease.onStarted();
-    if (restarts && member === selfOf(this.#leader.cluster)) {
+    if (restarts && member === this.#leader.cluster.self) {
       // After the restart, the agent would not know that the rollback still has to be recorded.
       await this.#controller.confirmRollback();
       const fault = await this.#save(this.#snapshot());
@@ -469,7 +469,7 @@ export class Rollout {
     const saved = this.#saved;
     this.#state.add(result);
     if (saved === undefined || !("status" in result) || result.status !== "failed") return;
-    if (result.member === selfOf(this.#leader.cluster)) return;
+    if (result.member === this.#leader.cluster.self) return;
     void this.#save({ ...saved, results: [...saved.results, withoutOutput(result)] });
   }
 
@@ -496,8 +496,4 @@ export class Rollout {
     this.#saved = { ...saved, isStopped: this.#isStopped, fault: this.#fault };
     return saveRollout(this.#leader, this.#saved);
   }
-}
-
-function selfOf({ roster }: Cluster): string {
-  return roster.localMember().name;
 }

@@ -116,7 +116,7 @@ export class RolloutController {
    * @param awayMs how long the restart took.
    */
   async resume({ event, results, skipped, batchClaims, atMs }: SavedRollout, awayMs: number): Promise<void> {
-    const { clock, roster } = this.#cluster;
+    const { clock, roster, self } = this.#cluster;
     const { state, fleet, lease, batchLease, isStopped, stop } = this.#context;
     const trackers = new Map(state.trackers.map((target) => [target.member, target]));
     this.#event = event;
@@ -136,7 +136,7 @@ export class RolloutController {
     } else if (awayMs > state.settings.restartMs) {
       stop(`The leader did not come back within ${formatGoDuration(state.settings.restartMs)}`);
     } else if (lease.lossReason === "") lease.startRenewing(event.revision.stamp);
-    void trackers.get(roster.localMember().name)?.resume(event, Math.max(0, clock.wallMs() - atMs));
+    void trackers.get(self)?.resume(event, Math.max(0, clock.wallMs() - atMs));
     await this.#lead();
   }
 

@@ -97,9 +97,8 @@ export class StartingCommands {
     shared: readonly string[] | undefined,
     stamp: number | undefined,
   ): void {
-    const { cluster: { calls, order, roster }, records, retained } = this.#leader;
+    const { cluster: { calls, order, roster, self: from }, records, retained } = this.#leader;
     if (version === undefined) return;
-    const from = roster.localMember().name;
     const known = [records.releases.newestRevision(name), retained.table.get(name)?.revision];
     const revision = order.nextRevision(name, [stamp, ...known.map((each) => each?.stamp)]);
     const targets = selected && [selected, shared!, shared!.slice(0, 1)].find(areFew);

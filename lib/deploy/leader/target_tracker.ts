@@ -219,7 +219,7 @@ export class TargetTracker {
 
   /** Starts the run on the host, and tracks it until it has a result. */
   async #deploy(event: OrderedEvent, { restarts, process, ...facts }: HostFacts): Promise<void> {
-    const { calls, roster } = this.#cluster;
+    const { calls, self } = this.#cluster;
     const { lease, prepare, intent, settings: { by, observeMs, restartMs, ...settings } } = this.#rollout;
     const checkMs = settings.checkMs || facts.checkMs || DEFAULT_LIMITS.checkMs;
     const start = {
@@ -237,7 +237,7 @@ export class TargetTracker {
       },
       process,
       by,
-      from: roster.localMember().name,
+      from: self,
       checkMs,
       observeMs,
       restartMs,

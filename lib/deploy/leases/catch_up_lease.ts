@@ -25,8 +25,7 @@ export async function whenSpare(
   services: readonly string[],
   work: () => Promise<void>,
 ): Promise<void> {
-  const { roster, random } = cluster;
-  const from = roster.localMember().name;
+  const { roster, self: from, random } = cluster;
   const othersOf = (service: string) =>
     roster.members().filter((member) =>
       member.name !== from && isCallable(member) && member.copies?.some((copy) => copy.service === service)

@@ -23,9 +23,8 @@ export function absentHosts({ roster, clock }: Pick<Cluster, "roster" | "clock">
  * know that host.
  */
 export function absentPartners(cluster: Cluster, service: string): { service: string; member: string }[] {
-  const { roster } = cluster;
+  const { roster, self } = cluster;
   const absent = absentHosts(cluster, service);
-  const self = roster.localMember().name;
   const serves = ({ name, status, tags }: MemberRecord) =>
     name !== self && status === MemberStatus.alive && tags.has(service);
   if (absent.length === 0 || roster.members().some(serves)) return [];

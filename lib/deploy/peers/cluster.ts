@@ -10,6 +10,8 @@ import type { PeerCalls } from "../../peers/peer_calls.ts";
 
 /** Gives the deployment code access to the other members, plus a clock and a random source for delays. */
 export interface Cluster {
+  /** This member's name. */
+  readonly self: string;
   readonly roster: Roster;
   readonly calls: PeerCalls;
   readonly order: EventOrder;

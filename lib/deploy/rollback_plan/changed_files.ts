@@ -24,7 +24,7 @@ export async function changedFiles(
 
 /** Only a host with both sets can compare them file by file. Without one, every file counts if the sets differ. */
 async function compare(
-  { cluster: { calls, roster }, files: { search } }: LeaderContext,
+  { cluster: { calls, self }, files: { search } }: LeaderContext,
   { name, hosts, others }: DeploymentHistory,
   from: VersionIdentity,
   to: VersionIdentity,
@@ -40,9 +40,7 @@ async function compare(
   if (changed.length > 0) return changed;
   const sets = await Promise.all(
     [from, to].map(({ version, files: id }) =>
-      id === ""
-        ? undefined
-        : search.byId({ name, version, id }, usersOf(id)[0]?.member ?? roster.localMember().name)
+      id === "" ? undefined : search.byId({ name, version, id }, usersOf(id)[0]?.member ?? self)
     ),
   );
   return sets[0]?.digest === sets[1]?.digest

@@ -25,11 +25,10 @@ export interface HostChoice extends Choice {
 
 /** Asks the witnesses, and then other members in growing waves, until enough hosts have answered. */
 export async function chooseSecrets(
-  { roster, random }: Cluster,
+  { roster, self, random }: Cluster,
   local: LocalSecrets,
   { name, witnesses, peersMax, command, decide = (secrets, host) => secrets.choose(host) }: SecretsQuestion,
 ): Promise<HostChoice> {
-  const self = roster.localMember().name;
   const inquiry = local.inquiry(name);
   const others = peersOf(roster).filter((member) => !witnesses.includes(member));
   shuffle(others, random);

@@ -54,8 +54,7 @@ export class Inquiry {
 
   /** For a leader: asks every member, and then some of them about the members that cannot speak for themselves. */
   async askAll(): Promise<this> {
-    const { roster, random } = this.#cluster;
-    const self = roster.localMember().name;
+    const { roster, self, random } = this.#cluster;
     const peers = peersOf(roster);
     await this.ask([self]);
     const known = this.files.size;
@@ -150,11 +149,11 @@ export function digestOf(sends: readonly Send[]): string {
 
 /** Tells all members, but waits for them only briefly. This member has the sends when the call returns. */
 export function tellSends(
-  { calls, roster, clock }: Cluster,
+  { calls, roster, self, clock }: Cluster,
   name: string,
   sends: readonly Send[],
 ): Promise<void> {
-  const members = sends.length === 0 ? [] : [roster.localMember().name, ...peersOf(roster)];
+  const members = sends.length === 0 ? [] : [self, ...peersOf(roster)];
   const told = calls.askEach(members, async (member) => {
     for (let rest = sends; rest.length > 0;) {
       const page = fitting(rest, SENDS_BYTES_MAX);

@@ -194,7 +194,7 @@ export class LocalSecrets {
     if (!store.isReady()) return { state: "starting", sends: [], isCut: false };
     this.migrate(name, files.filter(isFileName).slice(0, FILES_MAX));
     const all = this.log.of(name).sort(byRank);
-    const asked = new Set([cluster.roster.localMember().name, ...about].map(shortHash));
+    const asked = new Set([cluster.self, ...about].map(shortHash));
     const hasGroups = digestOf(all) === digest;
     // One send to another host shows that the event has this secret, even if nobody sent it to the asked ones.
     const samples = new Map(all.filter(isStandingByName).map((send) => [send.file, send]));

@@ -59,12 +59,12 @@ export class StopAnswers {
     { name, targets, kill, sparesWaiting, spared }: StopRequest,
     beforeMs: number,
   ): { stamps: number[]; away: string[] } {
-    const { cluster: { roster }, leases } = this.#host;
+    const { cluster: { roster, self }, leases } = this.#host;
     const running = leases.running;
     const orphans: Lease[] = [];
     const stamps = leases.revoke(name, beforeMs, (lease, stamp) => {
       const isTarget = lease.claims.length > 0;
-      if (targets !== undefined && !(isTarget && targets.includes(roster.localMember().name))) return false;
+      if (targets !== undefined && !(isTarget && targets.includes(self))) return false;
       const leader = roster.member(lease.from);
       if (leader !== undefined && isCallable(leader)) {
         return isTarget && (kill || !sparesWaiting) && !spared.includes(stamp);
