@@ -1,4 +1,4 @@
-/** Converts monotonic timestamps to wall-clock time. */
+/** Converts monotonic timestamps to wall-clock time, and wall-clock times to ages. */
 import type { Clock } from "./ports.ts";
 
 /**
@@ -8,4 +8,9 @@ import type { Clock } from "./ports.ts";
  */
 export function wallMsAt(clock: Pick<Clock, "nowMs" | "wallMs">, monotonicMs: number): number {
   return Math.round(clock.wallMs() - clock.nowMs() + monotonicMs);
+}
+
+/** The whole milliseconds since a wall-clock time. 0 if the clock has jumped backwards. */
+export function ageAt(wallMs: number, sinceWallMs: number): number {
+  return Math.max(0, Math.round(wallMs - sinceWallMs));
 }

@@ -3,18 +3,17 @@
  * is planned, so that the transfer can start, and again when its turn comes.
  */
 import { ENV_FILE } from "../../app_contract/file_names.ts";
-import { listNames } from "../../base/human_text.ts";
 import type { Revision } from "../../retained/revision.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import { askHistory } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
-import { changesGoodVersion } from "../model/release.ts";
+import { changesGoodVersion, type PastRun } from "../model/release.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { awaitedText, sendingCommand } from "../model/secret_text.ts";
 import { DROPPED, type SecretCopy } from "../model/sends.ts";
-import { identityOf } from "../model/version_identity.ts";
-import { lastRunOf, quoted } from "../rollback/history.ts";
+import { groupByVersion, identityOf } from "../model/version_identity.ts";
+import { groupsText, lastRunOf, quoted } from "../rollback/history.ts";
 import { keyIn, type Secrets, selects } from "../secrets/choice.ts";
 import { type Draft, isRepeat, sendsOf, sharedWith } from "../secrets/new_sends.ts";
 import { selectorOf } from "../secrets/selector.ts";
@@ -186,25 +185,17 @@ export class FileChoice {
       lastRunOf(host) ? { ...lastRunOf(host)!, member: host.member } : []
     );
     const expected = runs.find((run) => run.version === version && run.files === this.#keepFrom);
-    const others = runs.filter(({ version, files, build }) =>
-      version !== expected?.version ||
-      files !== expected?.files && (build === undefined || build !== expected?.build)
-    );
-    if (expected !== undefined && others.length === 0) return;
-    const groups = Map.groupBy(runs, (run) => quoted(identityOf(run)));
-    const versions = Array.from(
-      groups,
-      ([label, same]) => `${label} on ${listNames(same.map(({ member }) => member))}`,
-    );
+    if (expected === undefined) {
+      const label = quoted({ version, files: this.#keepFrom });
+      throw new Error(`${label} is no longer the current version. Check 'serf deployed', then try again`);
+    }
+    const hasSameFiles = ({ files, build }: PastRun) =>
+      files === expected.files || build !== undefined && build === expected.build;
+    if (runs.every((run) => run.version === version && hasSameFiles(run))) return;
+    const where = groupsText(groupByVersion(runs.map((run) => [run.member, identityOf(run)])), 4);
     throw new Error(
-      expected === undefined
-        ? `${
-          quoted({ version, files: this.#keepFrom })
-        } is no longer the current version. Check 'serf deployed', then try again`
-        : `The hosts have different versions: ${
-          versions.slice(0, 4).join("; ")
-        }. Finish or roll back the last rollout, ` +
-          `or send the edited file to each version's hosts with 'serf rollout -file=${ENV_FILE}' and -node`,
+      `The hosts have different versions: ${where}. Finish or roll back the last rollout, ` +
+        `or send the edited file to each version's hosts with 'serf rollout -file=${ENV_FILE}' and -node`,
     );
   }
 

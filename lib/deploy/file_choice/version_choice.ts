@@ -16,8 +16,8 @@ import type { LeaderContext } from "../fleet/leader_context.ts";
 import { fileFlags, filesText } from "../model/advised_command.ts";
 import type { Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
-import { identityOf } from "../model/version_identity.ts";
-import { isRunning, type MemberHistory, quoted, releasesOf } from "../rollback/history.ts";
+import { identityOf, type VersionGroup } from "../model/version_identity.ts";
+import { groupsText, isRunning, type MemberHistory, quoted, releasesOf } from "../rollback/history.ts";
 import { hasNotBegun } from "../rollback/outcomes.ts";
 import { type Command, commandWith, namesVersion, onlyOn } from "./command.ts";
 
@@ -32,9 +32,7 @@ export interface ChosenVersion {
 }
 
 /** A version, and the targets that have it. */
-interface Present extends Base {
-  readonly members: readonly string[];
-}
+type Present = Base & VersionGroup;
 
 export class VersionChoice {
   readonly #leader: LeaderContext;
@@ -218,27 +216,19 @@ export class VersionChoice {
   #severalBuildsText(builds: readonly Build[]): string {
     const { settings, takers } = this.#command;
     const running = builds.map((build) => this.#presentOf(build));
-    const where = running.slice(0, 8).map((base) =>
-      `${quoted(base)}${base.members.length > 0 ? ` on ${listNames(base.members)}` : ""}`
-    );
-    const lacking = takers.filter(({ runs }) => !runningWith(runs, settings.version)).map(({ member }) =>
-      member
-    );
+    const lacking = takers.flatMap(({ member, runs }) => runningWith(runs, settings.version) ? [] : member);
     const newest = running[0]!;
-    const advice = lacking.length === 0 && settings.retain
-      ? `, or keep them all and retain none: ${commandWith(this.#command, { retain: false })}`
-      : lacking.length === 0
-      ? `, or send one command to each group, as in: ${
-        commandWith(this.#command, onlyOn(settings, newest.members))
-      }`
-      : `, or give ${quoted(newest)} to the hosts that have none: ` +
-        commandWith(
-          this.#command,
-          onlyOn(settings, [...this.#runnersOf(builds[0]!).slice(0, 1), ...lacking]),
-        );
-    return `Hosts run several builds of ${versionText(settings)}: ${
-      where.join("; ")
-    }. Send the one that you mean with -file${advice}`;
+    const problem = `Hosts run several builds of ${versionText(settings)}: ${groupsText(running)}`;
+    const refusal = (advice: string, changes: Partial<Settings>) =>
+      `${problem}. Send the one that you mean with -file, or ${advice}: ${
+        commandWith(this.#command, changes)
+      }`;
+    if (lacking.length > 0) {
+      const members = [...this.#runnersOf(builds[0]!).slice(0, 1), ...lacking];
+      return refusal(`give ${quoted(newest)} to the hosts that have none`, onlyOn(settings, members));
+    }
+    if (settings.retain) return refusal("keep them all and retain none", { retain: false });
+    return refusal("send one command to each group, as in", onlyOn(settings, newest.members));
   }
 
   #differentFilesText(
@@ -254,9 +244,7 @@ export class VersionChoice {
       return `${differ} ${quoted(earlier[0]!)} has other contents than the targets. ${send}, ` +
         `or promote that build first: ${promotion} && ${commandWith(this.#command, {})}`;
     }
-    const where = present.slice(0, 8).map((base) => `${quoted(base)} on ${listNames(base.members)}`).join(
-      "; ",
-    );
+    const where = groupsText(present);
     // Under a new payload, each later group would be compared with the first group's build.
     const groups = present.filter(({ version }) => version === settings.version);
     const commands = groups.length === present.length && present.length <= 8

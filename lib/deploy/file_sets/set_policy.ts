@@ -1,4 +1,5 @@
 /** Decides which deployment files a host keeps, and which files to use when a deployment does not specify any. */
+import { firstOfEach } from "../../base/collections.ts";
 import type { FileSet } from "../../transfer/file_set.ts";
 import type { SentSet } from "../model/origins.ts";
 import type { RecordedRun } from "../records/record.ts";
@@ -105,5 +106,5 @@ export function runningWith<Run extends Pick<MarkedRun, "version" | "state">>(
 }
 
 export function firstOfEachSet<T extends { readonly set: FileSet }>(items: readonly T[]): T[] {
-  return Array.from(Map.groupBy(items, ({ set }) => set.digest).values(), ([first]) => first!);
+  return firstOfEach(items, ({ set }) => set.digest);
 }

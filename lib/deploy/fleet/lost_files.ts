@@ -4,7 +4,7 @@
  */
 import { belongsTo, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
 import { isSameRevision } from "../../retained/revision.ts";
-import type { DeploymentHistory, MemberHistory } from "../rollback/history.ts";
+import { type DeploymentHistory, everyoneIn, type MemberHistory } from "../rollback/history.ts";
 
 /** A placeholder for a run that may have used any of several sets. No member has it, so rollbacks to it are refused. */
 const UNKNOWN_SET = "unknown";
@@ -17,7 +17,7 @@ interface Witnesses {
 }
 
 export function withLostFiles(history: DeploymentHistory): DeploymentHistory {
-  const members = [...history.hosts.values(), ...history.others];
+  const members = everyoneIn(history);
   if (!members.some(({ runs }) => runs.some((run) => run.mayLackFiles))) return history;
   const witnesses = {
     runs: members.flatMap(({ runs }) => runs.filter(({ files }) => files)),

@@ -2,7 +2,9 @@
  * Provides read-only access to this host's deployment history, for agents that coordinate rollouts. Also determines
  * whether a deployment is a _release_, meaning that it changes this host's version.
  */
+import { omit } from "../../base/collections.ts";
 import type { Clock } from "../../base/ports.ts";
+import { ageAt } from "../../base/wall_time.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
 import { versionIn } from "../../retained/entry.ts";
@@ -22,11 +24,14 @@ import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import type { ToldRelease, Turn } from "../peers/calls.ts";
-import { newestOf, newestRevision } from "../records/handler_cursors.ts";
+import { newestAmong, newestOf, newestRevision } from "../records/handler_cursors.ts";
 import { type MarkedRun, markRuns } from "../records/marked_runs.ts";
 import { isSameVersion, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../../retained/retained_values.ts";
+
+/** A survey reply has no use for these fields of a release, and little space. */
+const UNTOLD_FIELDS = ["targets", "namedFiles", "retains", "away", "keptFrom", "unchanged"] as const;
 
 interface Sources {
   readonly records: Records;
@@ -83,16 +88,8 @@ export class HostHistory {
       ({ recorded, intent, revision, version, files, by, from }) => {
         const isLogged = recorded.way === "rollout" && recorded.intent !== undefined;
         if (intent !== "release" || isLogged || revision === undefined || version === undefined) return [];
-        return {
-          revision,
-          version,
-          ...files && { files },
-          by,
-          from,
-          ageMs: this.#age(recorded),
-          isTarget: true,
-          ...recorded.way === "event" && { isSelection: false },
-        };
+        const release = { revision, version, ...files && { files }, by, from, ageMs: this.#age(recorded) };
+        return { ...release, isTarget: true, ...recorded.way === "event" && { isSelection: false } };
       },
     );
     return [...logged, ...others].sort(byRevision);
@@ -103,18 +100,7 @@ export class HostHistory {
     const { records } = this.#host;
     const newest = this.#newestRelease(name);
     if (newest === undefined) return undefined;
-    const {
-      targets: _targets,
-      namedFiles: _namedFiles,
-      retains: _retains,
-      away: _away,
-      keptFrom: _keptFrom,
-      unchanged: _unchanged,
-      isPromoted: _isPromoted,
-      isTarget: _isTarget,
-      hasSucceeded: _hasSucceeded,
-      ...release
-    } = newest;
+    const release = omit(newest, [...UNTOLD_FIELDS, "isPromoted", "isTarget", "hasSucceeded"]);
     const { releases, marks } = records.releases.of(name);
     const end = releases.find(({ revision }) => isSameRevision(revision, release.revision))?.end;
     const runs = records.markedRuns(name);
@@ -210,8 +196,7 @@ export class HostHistory {
       retained.table.get(name)?.revision,
       records.releases.newestRevision(name),
     ];
-    const stamp = newestOf(known.flatMap((revision) => revision ? { revision } : []))?.revision.stamp ?? 0;
-    return eventRevisionOf(stamp, lTime);
+    return eventRevisionOf(newestAmong(known)?.stamp ?? 0, lTime);
   }
 
   #newestRelease(name: string): KnownRelease | undefined {
@@ -219,6 +204,6 @@ export class HostHistory {
   }
 
   #age({ atMs }: { readonly atMs: number }): number {
-    return Math.max(0, Math.round(this.#host.clock.wallMs() - atMs));
+    return ageAt(this.#host.clock.wallMs(), atMs);
   }
 }

@@ -1,4 +1,5 @@
 /** Drives a rollout from start to finish by carrying out the steps that next_step.ts chooses. */
+import { omit } from "../../base/collections.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { isAlone } from "../../peers/roster.ts";
@@ -416,6 +417,6 @@ export class RolloutController {
  * good versions by then.
  */
 function withIntentOf({ isRepeat, fallback }: RolloutPlan, plan: RolloutPlan): RolloutPlan {
-  const { isRepair: _isRepair, isRepeat: _isRepeat, fallback: _fallback, ...rest } = plan;
+  const rest = omit(plan, ["isRepair", "isRepeat", "fallback"]);
   return { ...rest, ...isRepeat && { isRepeat }, ...fallback && { fallback } };
 }

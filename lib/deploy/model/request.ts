@@ -1,4 +1,5 @@
 /** Defines a client's rollout request, validates it, and converts it to rollout settings. */
+import { omit } from "../../base/collections.ts";
 import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, type Schema, TEXT } from "../../base/schema.ts";
 import { encodePayload } from "../../retained/entry.ts";
@@ -142,21 +143,11 @@ export function settingsOf(request: RolloutRequest): Settings {
 }
 
 /** Restores the defaults of the options that don't apply to rollbacks. */
-export function withoutForwardOptions(
-  {
-    dropped: _dropped,
-    someSet: _someSet,
-    hasNoFiles: _hasNoFiles,
-    secrets: _secrets,
-    kept: _kept,
-    isRetainedAlready: _isRetained,
-    retainsByDefault: _retains,
-    retentionObstacle: _obstacle,
-    ...settings
-  }: Settings,
-): Settings {
-  const forward = OPTIONS.map(([, option]) => option).filter(({ isForwardOnly }) => isForwardOnly);
-  const defaults = forward.map((option) => [option.setting, checkOption(option, undefined)]);
+export function withoutForwardOptions(forward: Settings): Settings {
+  const withoutFiles = omit(forward, ["dropped", "someSet", "hasNoFiles", "secrets", "kept"]);
+  const settings = omit(withoutFiles, ["isRetainedAlready", "retainsByDefault", "retentionObstacle"]);
+  const options = OPTIONS.map(([, option]) => option).filter(({ isForwardOnly }) => isForwardOnly);
+  const defaults = options.map((option) => [option.setting, checkOption(option, undefined)]);
   return { ...settings, ...Object.fromEntries(defaults) };
 }
 

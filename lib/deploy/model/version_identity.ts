@@ -7,6 +7,9 @@ export interface VersionIdentity {
   readonly files: string;
 }
 
+/** A version, and the hosts that have it or will get it. */
+export type VersionGroup = VersionIdentity & { readonly members: readonly string[] };
+
 /** A run, lease or request as it appears on the wire or on disk, where either field may be missing. */
 export interface Versioned {
   readonly version?: string | undefined;
@@ -32,6 +35,11 @@ export function isCompatible(a: VersionIdentity, b: VersionIdentity): boolean {
 /** Removes duplicates, preserving the order of first appearance. */
 export function distinct(identities: readonly VersionIdentity[]): VersionIdentity[] {
   return [...new Map(identities.map((identity) => [identityKey(identity), identity])).values()];
+}
+
+export function groupByVersion(hosts: Iterable<readonly [member: string, VersionIdentity]>): VersionGroup[] {
+  const groups = Map.groupBy(hosts, ([, version]) => identityKey(version)).values();
+  return Array.from(groups, (same) => ({ ...same[0]![1], members: same.map(([member]) => member) }));
 }
 
 /** Encodes an identity as a map key. Saved rollouts contain these keys, so the format must not change. */

@@ -9,7 +9,7 @@ import type { RetainedEntry } from "../../retained/entry.ts";
 import { isSameRevision, isValidRevision, REVISION } from "../../retained/revision.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { AGENT_ENDED } from "../model/failure.ts";
-import { newestOf, newestRevision } from "./handler_cursors.ts";
+import { newestAmong, newestRevision } from "./handler_cursors.ts";
 import { withCause } from "./migrations.ts";
 import { isOver, type NameRecord, nextRun } from "./record.ts";
 import type { Records } from "./records.ts";
@@ -31,11 +31,8 @@ export function backupOf(record: NameRecord): Backup | undefined {
   const any = newestRevision(record);
   const last = runs.at(-1);
   if (any === undefined) return undefined;
-  const forAll = runs.filter(({ way }) => way === "rollout" || way === "event").map(({ revision }) =>
-    revision
-  );
-  const all = newestOf([restored?.all, ...forAll].flatMap((revision) => revision ? [{ revision }] : []))
-    ?.revision;
+  const forAll = runs.filter(({ way }) => way === "rollout" || way === "event");
+  const all = newestAmong([restored?.all, ...forAll.map(({ revision }) => revision)]);
   return {
     name,
     any,

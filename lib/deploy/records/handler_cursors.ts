@@ -61,7 +61,7 @@ export function positionOf(
 
 /** The newest deployment for which any handler has started. */
 export function newestRevision({ cursors, restored }: NameRecord): Revision | undefined {
-  return newestOf([...cursors, ...restored ? [{ revision: restored.any }] : []])?.revision;
+  return newestAmong([newestOf(cursors)?.revision, restored?.any]);
 }
 
 /** Advances these handlers' cursors. Never moves a cursor backwards. */
@@ -92,4 +92,8 @@ export function withRewoundCursor({ name, cursors, runs }: NameRecord, command: 
 
 export function newestOf<T extends { readonly revision: Revision }>(items: readonly T[]): T | undefined {
   return items.length === 0 ? undefined : items.reduce((a, b) => isNewer(b.revision, a.revision) ? b : a);
+}
+
+export function newestAmong(revisions: readonly (Revision | undefined)[]): Revision | undefined {
+  return newestOf(revisions.flatMap((revision) => revision ? { revision } : []))?.revision;
 }

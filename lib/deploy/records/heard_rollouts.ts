@@ -5,21 +5,13 @@
  * release record, even if all its hosts are down.
  */
 import type { Clock } from "../../base/ports.ts";
-import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
+import { listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
+import { ageAt } from "../../base/wall_time.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { NAME_BYTES_MAX, SENDER_LENGTH_MAX } from "../../retained/entry.ts";
-import type { HeardRollout, LeaseMessage } from "../peers/calls.ts";
+import { HEARD_FIELDS, type HeardRollout, type LeaseMessage } from "../peers/calls.ts";
 
-const HEARD = objectOf({
-  name: TEXT,
-  version: TEXT,
-  by: TEXT,
-  from: TEXT,
-  stamp: NUMBER,
-  atMs: NUMBER,
-  isTarget: FLAG,
-  files: TEXT,
-}, ["files"]);
+const HEARD = objectOf({ name: TEXT, ...HEARD_FIELDS, atMs: NUMBER }, ["files"]);
 const KEY = "rollouts";
 const HEARD_MAX = 16;
 
@@ -39,9 +31,8 @@ export class HeardRollouts {
   onLease({ name, version, files = "", by, from, claims, hasBegun }: LeaseMessage, stamp: number): void {
     const isBounded = name.length <= NAME_BYTES_MAX &&
       [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
-    if (
-      !hasBegun || !isBounded || this.#heard.some((known) => known.name === name && known.stamp === stamp)
-    ) return;
+    const isKnown = this.#heard.some((known) => known.name === name && known.stamp === stamp);
+    if (!hasBegun || !isBounded || isKnown) return;
     const heard = {
       name,
       version,
@@ -59,7 +50,7 @@ export class HeardRollouts {
   of(wanted: string): HeardRollout[] {
     return this.#heard.filter(({ name }) => name === wanted).map(({ name: _, atMs, ...heard }) => ({
       ...heard,
-      ageMs: Math.max(0, Math.round(this.#clock.wallMs() - atMs)),
+      ageMs: ageAt(this.#clock.wallMs(), atMs),
     }));
   }
 }

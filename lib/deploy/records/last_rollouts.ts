@@ -4,15 +4,16 @@
  */
 import type { Clock } from "../../base/ports.ts";
 import { NUMBER, objectOf, type Of, toStored } from "../../base/schema.ts";
+import { ageAt } from "../../base/wall_time.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import { LAST_ROLLOUT_FIELDS, type LastRollout } from "../peers/calls.ts";
+import { LAST_ROLLOUT_FIELDS, LAST_ROLLOUT_OPTIONAL, type LastRollout } from "../peers/calls.ts";
 
 const PREFIX = "last rollout of ";
 const NAMES_MAX = 256;
 const TEXT_LENGTH_MAX = 1_000;
 
 /** `atMs` is when this host heard of the rollout or, once that is known, of its end. */
-const ENTRY = objectOf({ ...LAST_ROLLOUT_FIELDS, atMs: NUMBER }, ["rollback", "isCancelled", "end"]);
+const ENTRY = objectOf({ ...LAST_ROLLOUT_FIELDS, atMs: NUMBER }, LAST_ROLLOUT_OPTIONAL);
 
 export class LastRollouts {
   readonly #extras: ExtraFile;
@@ -29,7 +30,7 @@ export class LastRollouts {
     const entry = this.#extras.get(PREFIX + name, ENTRY);
     if (entry === undefined) return undefined;
     const { atMs, ...rollout } = entry;
-    return { ...rollout, ageMs: Math.max(0, Math.round(this.#clock.wallMs() - atMs)) };
+    return { ...rollout, ageMs: ageAt(this.#clock.wallMs(), atMs) };
   }
 
   /** Ignores an older rollout, and a message that arrives after the result. */

@@ -6,6 +6,7 @@
  * This file defines the record schema. records.ts stores the records, and handler_cursors.ts manages the cursors.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, storedAs, TEXT } from "../../base/schema.ts";
+import { ageAt } from "../../base/wall_time.ts";
 import { versionIn } from "../../retained/entry.ts";
 import { CAUSE } from "../model/failure.ts";
 import { type RunSummary, TRIGGER } from "../model/inventory.ts";
@@ -183,8 +184,7 @@ export function summaryOf(
   wallMs: number,
 ): RunSummary {
   const version = payload === undefined ? {} : versionIn({ payload });
-  const ageOf = (ms: number) => Math.max(0, Math.round(wallMs - ms));
-  const failed = state === "failed" ? { failedAgeMs: ageOf(changedAtMs) } : {};
+  const failed = state === "failed" ? { failedAgeMs: ageAt(wallMs, changedAtMs) } : {};
   return {
     ...version,
     ...files && { files: files.id },
@@ -193,7 +193,7 @@ export function summaryOf(
     way,
     by,
     from,
-    ageMs: ageOf(atMs),
+    ageMs: ageAt(wallMs, atMs),
     ...failed,
     ...hasNotBegun && { hasNotBegun },
   };

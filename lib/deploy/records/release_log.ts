@@ -30,7 +30,7 @@ import {
 import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import { identityOf, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
 import type { Turn } from "../peers/calls.ts";
-import { newestOf } from "./handler_cursors.ts";
+import { newestAmong } from "./handler_cursors.ts";
 
 /** Only the leader of a release records its `end`. */
 const ENTRY = objectOf(
@@ -92,8 +92,7 @@ export class ReleaseLog {
   /** The newest release or rollback. */
   newestRevision(name: string): Revision | undefined {
     const { releases, marks } = this.of(name);
-    return newestOf([...releases, ...marks.flatMap(({ until }) => until ? { revision: until } : [])])
-      ?.revision;
+    return newestAmong([...releases.map(({ revision }) => revision), ...marks.map(({ until }) => until)]);
   }
 
   /** The most recently requested rollout that has had its turn here since the agent started. */

@@ -9,7 +9,7 @@ import { belongsTo, byRevision, isGoodRun, type KnownRelease, type PastRun } fro
 import type { Revision } from "../../retained/revision.ts";
 import {
   distinct,
-  identityKey,
+  groupByVersion,
   identityOf,
   isCompatible,
   labelOf,
@@ -19,6 +19,7 @@ import {
 import {
   concerning,
   type DeploymentHistory,
+  everyoneIn,
   hasTargetIn,
   isForAllHosts,
   lastRunOf,
@@ -84,10 +85,9 @@ export function isKnownToWork(history: DeploymentHistory, routes: Routes): boole
 }
 
 /** True if some members have the version now, and it failed on all of them. The version may have stopped working. */
-function failsEverywhere({ hosts, others }: DeploymentHistory, version: VersionIdentity): boolean {
-  const runs = [...hosts.values(), ...others].flatMap((member) => lastRunOf(member) ?? []).filter((run) =>
-    isCompatible(identityOf(run), version)
-  );
+function failsEverywhere(history: DeploymentHistory, version: VersionIdentity): boolean {
+  const lastRuns = everyoneIn(history).flatMap((member) => lastRunOf(member) ?? []);
+  const runs = lastRuns.filter((run) => isCompatible(identityOf(run), version));
   return runs.length > 0 && runs.every(({ state }) => state === "failed");
 }
 
@@ -111,11 +111,10 @@ export function movesBystander(history: DeploymentHistory, { destinations }: Rou
   const others = [...destinations.keys()].flatMap((member) => {
     const run = lastRunOf(history.hosts.get(member)!);
     const isOther = run !== undefined && isGoodRun(run) && !isCompatible(identityOf(run), identityOf(last));
-    return isOther ? { member, version: identityOf(run) } : [];
+    return isOther ? [[member, identityOf(run)] as const] : [];
   });
-  return Map.groupBy(others, ({ version }) => identityKey(version)).values().some((same) => {
-    const members = same.map(({ member }) => member);
-    const reasons = reasonsToAvoid(history, same[0]!.version, members);
+  return groupByVersion(others).some(({ members, ...version }) => {
+    const reasons = reasonsToAvoid(history, version, members);
     return !members.every((member) => reasons.some(({ hasSelected }) => hasSelected(member)));
   });
 }
@@ -125,9 +124,7 @@ export function whereWorkedText(history: DeploymentHistory, versions: readonly V
   const known = knownVersions(history, releasesOf(history));
   return versions.map((version) => {
     const hasWorked = (run: PastRun) => run.state === "ok" && isCompatible(identityOf(run), version);
-    const members = [...history.hosts].filter(([, { runs }]) => runs.some(hasWorked)).map(([member]) =>
-      member
-    );
+    const members = [...history.hosts.keys()].filter((name) => history.hosts.get(name)!.runs.some(hasWorked));
     const label = quoted({ version: labelOf(version, known), files: "" });
     return `${label} on ${members.length === 0 ? "other hosts" : listNames(members)}`;
   }).join("; ");

@@ -8,7 +8,7 @@ import {
   type Versioned,
   type VersionIdentity,
 } from "../model/version_identity.ts";
-import { type DeploymentHistory, Refusal, releasesOf, targetsOf } from "./history.ts";
+import { type DeploymentHistory, everyoneIn, Refusal, releasesOf, targetsOf } from "./history.ts";
 
 export class FilesGone extends Refusal {
   readonly version: VersionIdentity;
@@ -24,7 +24,7 @@ export class FilesGone extends Refusal {
 
 export function goneFilesAdvice(history: DeploymentHistory, version: VersionIdentity): string {
   const isOwn = (each: Versioned) => isSameIdentity(identityOf(each), version);
-  const runs = [...history.hosts.values(), ...history.others].flatMap((member) => member.runs).filter(isOwn);
+  const runs = everyoneIn(history).flatMap((member) => member.runs).filter(isOwn);
   if (runs.length > 0 && !runs.some(isGoodRun)) {
     return "Hosts delete the files of a version that failed or was rolled back, so send them again";
   }

@@ -4,7 +4,7 @@ import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { byRevision, type KnownRelease, restoredBy, type RollbackMark } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
 import { isSameRevision } from "../../retained/revision.ts";
-import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import { groupByVersion, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, isRunning, lastRunOf, quoted, Refusal, undoneBy } from "./history.ts";
 import type { LeftOut } from "./left_out.ts";
 import {
@@ -60,9 +60,7 @@ function whyMarkedBad(
 ): string | undefined {
   const isOwn = (outcome: KnownOutcome) =>
     outcome.kind === "rollback" && isSameRevision(outcome.mark.since, mark.since);
-  for (const same of Map.groupBy(destinations, ([, version]) => identityKey(version)).values()) {
-    const version = same[0]![1];
-    const members = same.map(([member]) => member);
+  for (const { members, ...version } of groupByVersion(destinations)) {
     const reasons = reasonsToAvoid(history, version, members).filter((outcome) => !isOwn(outcome));
     if (reasons.length === 0) continue;
     const why = reasons.some(({ kind }) => kind === "rollback")
@@ -148,9 +146,10 @@ function whyHostsKeepIt(
     return run?.intent === "rollback" && isCompatible(identityOf(run), last);
   });
   if (routes.destinations.size > 0 || keeping.length === 0) return undefined;
-  return `${listNames(keeping)} got ${
-    quoted(last)
-  } from another rollback, so you must name the version to restore`;
+  const version = quoted(last);
+  return `${
+    listNames(keeping)
+  } got ${version} from another rollback, so you must name the version to restore`;
 }
 
 /** If no host has the last release, the user probably meant to roll back the version that is running instead. */

@@ -4,6 +4,8 @@
  * chooses the version to restore on each host, and guard.ts rejects questionable plans. The rules are documented in
  * deploy-rules.md.
  */
+import { firstOfEach } from "../../base/collections.ts";
+import { listNames } from "../../base/human_text.ts";
 import { shellWord } from "../../base/shell_command.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import {
@@ -24,6 +26,7 @@ import {
   identityOf,
   isCompatible,
   isSameIdentity,
+  type VersionGroup,
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import type { HeardRollout } from "../peers/calls.ts";
@@ -77,9 +80,15 @@ export interface DeploymentHistory {
   readonly value: VersionIdentity & { readonly revision: Revision } | undefined;
 }
 
+/** All members that answered, whether or not they are selected hosts. */
+export function everyoneIn({ hosts, others }: DeploymentHistory): MemberHistory[] {
+  return [...hosts.values(), ...others];
+}
+
 /** All releases known to any member, oldest first. `isTarget` is true if a selected host was a target. */
-export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[] {
-  const runs = [...hosts.values(), ...others].flatMap((member) => member.runs);
+export function releasesOf(history: DeploymentHistory): KnownRelease[] {
+  const { hosts, others } = history;
+  const runs = everyoneIn(history).flatMap((member) => member.runs);
   const collect = (listOf: (member: MemberHistory) => readonly KnownRelease[]) =>
     merged([
       ...[...hosts.values()].flatMap(listOf),
@@ -87,9 +96,7 @@ export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[]
     ]);
   // Hosts can disagree about a deployment in old records: a host sees a rollback if it had the version before, and a
   // release otherwise. Only rollouts appear in `heard`, so if no member heard of the deployment, it was a rollback.
-  const heardStamps = new Set(
-    [...hosts.values(), ...others].flatMap(({ heard }) => heard.map(({ stamp }) => stamp)),
-  );
+  const heardStamps = new Set(everyoneIn(history).flatMap(({ heard }) => heard.map(({ stamp }) => stamp)));
   const rollbacks = new Set(
     runs.flatMap(({ intent, revision }) =>
       intent === "rollback" && revision && !heardStamps.has(revision.stamp) ? hashRevision(revision) : []
@@ -103,9 +110,7 @@ export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[]
   const heard = collect(({ heard }) =>
     heard.map(({ stamp, ...rollout }) => ({ ...rollout, revision: { stamp, log: 0, number: 0 } }))
   ).filter((rollout) => !ordered.some((version) => isCompatible(version, identityOf(rollout))));
-  const firsts = Map.groupBy(heard, (rollout) => identityKey(identityOf(rollout))).values().map(([first]) =>
-    first!
-  );
+  const firsts = firstOfEach(heard, (rollout) => identityKey(identityOf(rollout)));
   return [...recorded, ...firsts].sort(byRevision);
 }
 
@@ -190,9 +195,9 @@ export function undoneBy(history: DeploymentHistory, mark: RollbackMark): KnownR
 
 /** Returns a predicate that is true for two sets of a payload that differ only in a secret. */
 export function sameBuildTest(
-  { hosts, others }: DeploymentHistory,
+  history: DeploymentHistory,
 ): (a: VersionIdentity, b: VersionIdentity) => boolean {
-  const runs = [...hosts.values(), ...others].flatMap((member) => member.runs);
+  const runs = everyoneIn(history).flatMap((member) => member.runs);
   const builds = new Map(runs.flatMap(({ files, build }) => build ? [[files, build]] : []));
   return (a, b) =>
     a.version === b.version && (builds.get(a.files) ?? a.files) === (builds.get(b.files) ?? b.files);
@@ -214,8 +219,8 @@ export function isRunning(history: DeploymentHistory, { revision }: KnownRelease
   return runningReleases(history).some((each) => isSameRevision(each, revision));
 }
 
-export function runningReleases({ hosts, others, stopped = [] }: DeploymentHistory): Revision[] {
-  return [...stopped, ...[...hosts.values(), ...others].flatMap(({ running }) => running)];
+export function runningReleases(history: DeploymentHistory): Revision[] {
+  return [...history.stopped ?? [], ...everyoneIn(history).flatMap(({ running }) => running)];
 }
 
 /** True if a member knows this release. */
@@ -227,6 +232,12 @@ export function knows({ releases }: MemberHistory, { revision }: KnownRelease): 
 export function quoted({ version: plain, files }: VersionIdentity): string {
   const version = files === "" ? plain : `${plain}@${files}`;
   return version === "" ? versionText({ version }) : shellWord(version) ?? version;
+}
+
+/** For example, `v1 on web1 and web2; v2 on web3`. */
+export function groupsText(groups: readonly VersionGroup[], groupsMax = 8): string {
+  const hostsText = ({ members }: VersionGroup) => members.length > 0 ? ` on ${listNames(members)}` : "";
+  return groups.slice(0, groupsMax).map((group) => quoted(group) + hostsText(group)).join("; ");
 }
 
 /** Merges different members' reports of the same release. */

@@ -3,7 +3,7 @@
  * version.
  */
 import type { KnownRelease } from "../model/release.ts";
-import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import { groupByVersion, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, isForAllHosts, knows, releasesOf, targetsOf, wasTarget } from "./history.ts";
 import { hasNotBegun } from "./outcomes.ts";
 
@@ -19,22 +19,17 @@ export function leftOutHosts(
   destinations: ReadonlyMap<string, VersionIdentity>,
   retained: VersionIdentity | undefined,
 ): LeftOut[] {
-  const receivers = new Map([...retained ? catchingUp(history, retained) : [], ...destinations]);
-  return [...Map.groupBy(receivers, ([, version]) => identityKey(version)).values()].flatMap((same) => {
-    const version = same[0]![1];
-    const members = same.map(([member]) => member).filter(leftOutTest(history, version));
+  const catchingUp = retained ? whoCatchesUp(history).map((member) => [member, retained] as const) : [];
+  return groupByVersion(new Map([...catchingUp, ...destinations])).flatMap((group) => {
+    const version = identityOf(group);
+    const members = group.members.filter(leftOutTest(history, version));
     return members.length === 0 ? [] : { version, members };
   });
 }
 
 /** The hosts that could catch up to a version once it is retained, even if the rollback does not deploy to them. */
-function catchingUp(
-  { hosts, away }: DeploymentHistory,
-  version: VersionIdentity,
-): [string, VersionIdentity][] {
-  return [...away, ...hosts.keys().filter((member) => hosts.get(member)!.hasRetained)].map((
-    member,
-  ) => [member, version]);
+function whoCatchesUp({ hosts, away }: DeploymentHistory): string[] {
+  return [...away, ...hosts.keys().filter((member) => hosts.get(member)!.hasRetained)];
 }
 
 /**

@@ -8,7 +8,7 @@ import { isMarkedBy, type KnownRelease } from "../model/release.ts";
 import { isRollbackOutcome, type ReleaseOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
 import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import { identityOf, isCompatible, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
-import { concerning, type DeploymentHistory, releasesOf } from "./history.ts";
+import { concerning, type DeploymentHistory, everyoneIn, releasesOf } from "./history.ts";
 
 /** An outcome, merged from the members' reports. */
 export interface KnownOutcome extends Omit<ReleaseOutcome, "hosts"> {
@@ -28,8 +28,8 @@ export function outcomesOf(history: DeploymentHistory): readonly KnownOutcome[] 
   return outcomes;
 }
 
-function joinOutcomes({ hosts, others }: DeploymentHistory): KnownOutcome[] {
-  const told = [...hosts.values(), ...others].flatMap(({ outcomes = [] }) => outcomes);
+function joinOutcomes(history: DeploymentHistory): KnownOutcome[] {
+  const told = everyoneIn(history).flatMap(({ outcomes }) => outcomes);
   const keyOf = (outcome: ReleaseOutcome) => {
     const { stamp, log } = revisionOfOutcome(outcome);
     return `${outcome.kind} ${stamp} ${log}`;

@@ -4,7 +4,7 @@
  */
 import { listNames } from "../../base/human_text.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
-import { type DeploymentHistory, lastRunOf, quoted, sameBuildTest } from "./history.ts";
+import { type DeploymentHistory, everyoneIn, lastRunOf, quoted, sameBuildTest } from "./history.ts";
 import { type LeftOut, leftOutHosts, unselectedDownHosts } from "./left_out.ts";
 import type { Routes } from "./routes.ts";
 
@@ -66,11 +66,8 @@ export function decideRetention(history: DeploymentHistory, routes: Routes, flee
 
 /** The hosts that would get a version meant for others, either in the rollback or by catching up afterwards. */
 export function leftOutBy(history: DeploymentHistory, routes: Routes, { retains }: Retention): LeftOut[] {
-  return leftOutHosts(
-    history,
-    routes.destinations,
-    retains && routes.value === "taken-back" ? routes.main : undefined,
-  );
+  const retained = retains && routes.value === "taken-back" ? routes.main : undefined;
+  return leftOutHosts(history, routes.destinations, retained);
 }
 
 /**
@@ -80,14 +77,14 @@ export function leftOutBy(history: DeploymentHistory, routes: Routes, { retains 
 function isDue(history: DeploymentHistory, routes: Routes, fleet: FleetState): boolean {
   if (routes.value !== "main") return routes.value === "taken-back";
   if (routes.destinations.size > 0) return true;
-  const { value, hosts, others } = history;
+  const { value, hosts } = history;
   // A value finds its files through a host that has run it, or that is offered it. Without one, renewing would lose them.
   const mayHaveHolder = history.hasOtherTargets ||
     hosts.values().some(({ member, takesFiles, hasRetained, wasSkipped }) =>
       takesFiles && (fleet.current.has(member) || hasRetained && wasSkipped)
     );
   if ((fleet.main.files || value!.files) !== "" && !mayHaveHolder) return false;
-  const heard = [...hosts.values(), ...others].flatMap((member) => member.heard).map(({ stamp }) => stamp);
+  const heard = everyoneIn(history).flatMap((member) => member.heard).map(({ stamp }) => stamp);
   const later = [...fleet.lastStamps, ...heard].filter((stamp) => stamp > value!.revision.stamp);
   // A rollback plans again before it retains, and must not take its own runs for a reason to drop the renewal.
   const isIdle = !fleet.hasStarted && !fleet.isAutomatic && fleet.failing.size === 0;
@@ -99,14 +96,11 @@ function isDue(history: DeploymentHistory, routes: Routes, fleet: FleetState): b
  * does.
  * @param stamps the later deployments that members know of. One without a record could have had any version.
  */
-function wasOnlyRepeated({ value, hosts, others }: DeploymentHistory, stamps: readonly number[]): boolean {
-  const records = [...hosts.values(), ...others].flatMap(({ heard, runs, releases }) => [
+function wasOnlyRepeated(history: DeploymentHistory, stamps: readonly number[]): boolean {
+  const { value } = history;
+  const records = everyoneIn(history).flatMap(({ heard, runs, releases }) => [
     ...heard,
-    ...[...runs, ...releases].map(({ version, files, revision }) => ({
-      version,
-      files,
-      stamp: revision?.stamp ?? 0,
-    })),
+    ...[...runs, ...releases].map((each) => ({ ...each, stamp: each.revision?.stamp ?? 0 })),
   ]).filter(({ stamp }) => stamp > value!.revision.stamp);
   const recorded = new Set(records.map(({ stamp }) => stamp));
   return stamps.every((stamp) => recorded.has(stamp)) &&

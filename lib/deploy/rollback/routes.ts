@@ -2,7 +2,7 @@
  * Decides which version each host rolls back to, and what happens to the retained value (the version that new and
  * returning hosts install).
  */
-import { listNames } from "../../base/human_text.ts";
+import { byFrequency, firstOfEach } from "../../base/collections.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import {
   byRevision,
@@ -13,9 +13,16 @@ import {
   type RollbackMark,
 } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
-import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import {
+  groupByVersion,
+  identityKey,
+  identityOf,
+  isCompatible,
+  type VersionIdentity,
+} from "../model/version_identity.ts";
 import {
   type DeploymentHistory,
+  groupsText,
   knows,
   lastRunOf,
   type MemberHistory,
@@ -79,24 +86,21 @@ export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes
   const destinations = endsOf(
     returning.filter((host) => !hasVersion(host.history, ends.get(host.member))),
   );
-  const main = all ?? byFrequency([...(destinations.size > 0 ? destinations : ends).values()])[0]!;
+  const main = all ?? byFrequency((destinations.size > 0 ? destinations : ends).values(), identityKey)[0]!;
   const isOfVersions = mark.versions.length > 0;
   const value = isOfVersions ? judgeValue(history, mark, hosts, main, all !== undefined) : "other";
   if (value === "taken-back" && all === undefined && !history.hasOtherTargets) {
+    const where = groupsText(groupByVersion(ends));
     throw new Refusal(
-      `The hosts would roll back to different versions, and only one can be retained: ${endsText(ends)}`,
+      `The hosts would roll back to different versions, and only one can be retained: ${where}`,
     );
   }
+  const staying = hosts.filter(({ member }) => !destinations.has(member));
   return {
     destinations,
     concerned: endsOf(hosts.filter(({ isConcerned }) => isConcerned)),
     stranded: stranded.map(({ member }) => member),
-    staying: endsOf(
-      hosts.filter(({ member }) => !destinations.has(member)).map((host) => ({
-        ...host,
-        good: host.kept ?? host.good,
-      })),
-    ),
+    staying: endsOf(staying.map((host) => ({ ...host, good: host.kept ?? host.good }))),
     forgotten: forgottenHosts(history, undoneBy(history, mark)),
     main,
     isAgreed: all !== undefined,
@@ -122,19 +126,13 @@ export function brokenByRollback(
     const { runs } = host;
     // An earlier rollback to another version may have repaired the host before this one broke it.
     const onWorkingHost = runs.findLast((run, index) => isAttempt(run) && runs[index - 1]?.state === "ok");
-    return runs.some(isAttempt)
-      ? {
-        member,
-        run: lastRunOf(host)!,
-        since: onWorkingHost?.revision,
-        wasWorking: onWorkingHost !== undefined,
-      }
-      : [];
+    const attempt = { member, since: onWorkingHost?.revision, wasWorking: onWorkingHost !== undefined };
+    return runs.some(isAttempt) ? { ...attempt, run: lastRunOf(host)! } : [];
   });
   const successes = attempts.map(({ run }) => run).filter(({ state }) => state === "ok");
   // Hosts restored by the same attempt share a version and a revision, so one run can represent them all.
   const keyOf = (run: PastRun) => `${identityKey(identityOf(run))} ${run.revision?.stamp}`;
-  const working = Array.from(Map.groupBy(successes, keyOf).values(), ([run]) => run!);
+  const working = firstOfEach(successes, keyOf);
   const hasWorkedSince = (version: VersionIdentity, since: PastRun["revision"]) =>
     working.some((run) =>
       isCompatible(identityOf(run), version) && !(since && run.revision && isNewer(since, run.revision))
@@ -158,7 +156,7 @@ export function brokenByRollback(
 export function fallbacksOf(history: DeploymentHistory, mark: RollbackMark): VersionIdentity[] {
   const versions = markHosts(history, mark).flatMap(({ good }) => good ?? []);
   const all = agreed(history, versions);
-  return all === undefined ? byFrequency(versions) : [all];
+  return all === undefined ? byFrequency(versions, identityKey) : [all];
 }
 
 function markHosts(history: DeploymentHistory, mark: RollbackMark): MarkedHost[] {
@@ -290,7 +288,7 @@ function judgeValue(
 /** A target that has no run, and no longer knows the release, has lost its records. */
 function forgottenHosts({ hosts }: DeploymentHistory, taken: readonly KnownRelease[]): string[] {
   const hasForgotten = (member: string, host: MemberHistory) =>
-    host.runs.length === 0 && host.isSaved !== undefined &&
+    host.runs.length === 0 &&
     taken.some((release) => !knows(host, release) && (release.targets?.includes(member) ?? !host.isSaved));
   return [...hosts].filter(([member, host]) => hasForgotten(member, host)).map(([member]) => member);
 }
@@ -308,11 +306,6 @@ function agreed(
     : undefined;
 }
 
-function byFrequency(versions: readonly VersionIdentity[]): VersionIdentity[] {
-  const groups = [...Map.groupBy(versions, identityKey).values()];
-  return groups.sort((a, b) => b.length - a.length).map(([version]) => version!);
-}
-
 function noRollbackTarget(
   { unanswered }: DeploymentHistory,
   { versions }: RollbackMark,
@@ -320,20 +313,9 @@ function noRollbackTarget(
 ): Refusal {
   const bad = versions.length === 0 ? "the last change of a secret" : quoted(versions.at(-1)!);
   const who = unanswered.length > 0 ? "No target that answered" : "No target";
+  if (others.size === 0) return new Refusal(`${who} had a good version before ${bad}`);
+  const where = groupsText(groupByVersion(others));
   return new Refusal(
-    others.size === 0
-      ? `${who} had a good version before ${bad}`
-      : `The hosts with ${bad} never had another version, and the other hosts have different versions: ${
-        endsText(others)
-      }`,
+    `The hosts with ${bad} never had another version, and the other hosts have different versions: ${where}`,
   );
-}
-
-/** For example, `v1 on web1 and web2; v2 on web3`. */
-function endsText(ends: ReadonlyMap<string, VersionIdentity>): string {
-  const groups = [...Map.groupBy(ends, ([, version]) => identityKey(version)).values()];
-  return groups.slice(0, 8).map((same) =>
-    `${quoted(same[0]![1])} on ${listNames(same.map(([member]) => member))}`
-  )
-    .join("; ");
 }

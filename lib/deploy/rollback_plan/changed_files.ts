@@ -1,7 +1,7 @@
 /** Finds the files that a rollback changes, so that nobody restores an old secret without being told. */
 import { CHANGES } from "../file_sets/calls.ts";
 import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
-import { type DeploymentHistory, lastRunOf, type MemberHistory } from "../rollback/history.ts";
+import { type DeploymentHistory, everyoneIn, lastRunOf, type MemberHistory } from "../rollback/history.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 
 /** The maximum number of hosts to ask about one pair of file sets. */
@@ -25,12 +25,13 @@ export async function changedFiles(
 /** Only a host with both sets can compare them file by file. Without one, every file counts if the sets differ. */
 async function compare(
   { cluster: { calls, self }, files: { search } }: LeaderContext,
-  { name, hosts, others }: DeploymentHistory,
+  history: DeploymentHistory,
   from: VersionIdentity,
   to: VersionIdentity,
 ): Promise<string[]> {
+  const { name } = history;
   const usersOf = (id: string) =>
-    [...hosts.values(), ...others].filter(({ runs }) => runs.some(({ files }) => files === id));
+    everyoneIn(history).filter(({ runs }) => runs.some(({ files }) => files === id));
   const asked = usersOf(to.files).filter((host) => presentOn(host).files === from.files).slice(0, ASKED_MAX);
   const replies = await calls.askEach(
     asked.map(({ member }) => member),

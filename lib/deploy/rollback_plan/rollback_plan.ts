@@ -1,11 +1,12 @@
 /** Builds the plan for a manual or automatic rollback, using the decision logic in lib/deploy/rollback. */
+import { ageAt } from "../../base/wall_time.ts";
 import { versionIn } from "../../retained/entry.ts";
 import type { Origin, RollbackPlan, RolloutPlan } from "../model/progress.ts";
 import type { RollbackMark } from "../model/release.ts";
 import { markOf, type Settings } from "../model/request.ts";
 import type { Revision } from "../../retained/revision.ts";
 import {
-  identityKey,
+  groupByVersion,
   identityOf,
   isCompatible,
   labelOf,
@@ -103,17 +104,12 @@ export async function planRollback(
 
 /** The newest send of each secret that a rollback undoes. */
 function rotationOrigins({ cluster: { clock } }: LeaderContext, { secrets }: Settings): Origin[] {
-  const newest = new Map(
-    secrets!.sends.toSorted((a, b) => a.stamp - b.stamp).map((send) => [send.file, send]),
-  );
+  const oldestFirst = secrets!.sends.toSorted((a, b) => a.stamp - b.stamp);
+  const newest = new Map(oldestFirst.map((send) => [send.file, send]));
+  const wallMs = clock.wallMs();
   return Array.from(
     newest,
-    ([file, { by, from, atMs }]) => ({
-      version: file,
-      by,
-      from,
-      ageMs: Math.max(0, Math.round(clock.wallMs() - atMs)),
-    }),
+    ([file, { by, from, atMs }]) => ({ version: file, by, from, ageMs: ageAt(wallMs, atMs) }),
   );
 }
 
@@ -147,11 +143,8 @@ async function describeRoutes(
   const differing = [...destinations].filter(([member, { version, files }]) =>
     version !== main.version || files !== main.files && history.hosts.get(member)!.takesFiles
   );
-  const groups = Map.groupBy(differing, ([, identity]) => identityKey(identity)).values();
-  const others = await Promise.all(Array.from(groups, async (same) => {
-    const identity = same[0]![1];
-    const payload = await payloadOf(leader, history, identity);
-    return { ...identity, payload, label: labelOf(identity, known), members: same.map(([member]) => member) };
+  const others = await Promise.all(Array.from(groupByVersion(differing), async (group) => {
+    return { ...group, payload: await payloadOf(leader, history, group), label: labelOf(group, known) };
   }));
   return {
     from: mark.versions.toReversed().map(originOf),

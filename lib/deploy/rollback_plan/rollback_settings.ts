@@ -19,7 +19,7 @@ import {
 import type { Revision } from "../../retained/revision.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { checkDestinations, checkRoutes } from "../rollback/guard.ts";
-import { Refusal, runningReleases } from "../rollback/history.ts";
+import { everyoneIn, Refusal, runningReleases } from "../rollback/history.ts";
 import { routesOf } from "../rollback/routes.ts";
 import { markLastRelease, markOwnRelease, markReleasesAfter } from "../rollback/scope.ts";
 import { payloadOf } from "../fleet/histories.ts";
@@ -81,14 +81,12 @@ async function stopOthers(
   isPlain: boolean,
 ): Promise<{ facts: RollbackFacts; hasStopped: boolean }> {
   const before = await askForRollback(leader, settings);
-  const { hosts, others, selected } = before.history;
+  const { selected } = before.history;
   const stamps = before.fleet.facts.values().flatMap((
     { lastStamp = 0, releaseStamp = 0 },
   ) => [lastStamp, releaseStamp]);
   const stopped = await stop(selected && [...selected], stamps.reduce((a, b) => Math.max(a, b), 0));
-  const starting = [...hosts.values(), ...others].filter(({ isStarting }) => isStarting).map(({ member }) =>
-    member
-  );
+  const starting = everyoneIn(before.history).flatMap(({ member, isStarting }) => isStarting ? member : []);
   if (stopped === undefined || !stopped.hasStopped && starting.length === 0) {
     return { facts: before, hasStopped: false };
   }

@@ -1,5 +1,6 @@
 /** Keeps this member's part of the secrets: stores the sends, answers other members, and knows which copies to keep. */
 import { ENV_FILE } from "../../app_contract/file_names.ts";
+import { firstOfEach } from "../../base/collections.ts";
 import { listOf, toStored } from "../../base/schema.ts";
 import type { Tags } from "../../checks/check_spec.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
@@ -243,8 +244,4 @@ export class LocalSecrets {
 
 function isStandingByName({ to, key, undone }: Send): boolean {
   return isByName(to) && key !== DROPPED && undone.length === 0;
-}
-
-function firstOfEach<T>(items: readonly T[], keyOf: (item: T) => string): T[] {
-  return Array.from(Map.groupBy(items, keyOf).values(), ([first]) => first!);
 }
