@@ -128,6 +128,24 @@ export class PeerCalls {
     return answers;
   }
 
+  /** Like {@linkcode askEach}, if all members get the same request. */
+  askAll<Request, Reply>(
+    names: readonly string[],
+    call: PeerCall<Request, Reply>,
+    request: NoInfer<Request>,
+  ): Promise<Map<string, Reply>> {
+    return this.askEach(names, (name) => this.ask(name, call, request));
+  }
+
+  /** Like {@linkcode askAll}, with {@linkcode askTwice} for each member. */
+  askAllTwice<Request, Reply>(
+    names: readonly string[],
+    call: PeerCall<Request, Reply>,
+    request: NoInfer<Request>,
+  ): Promise<Map<string, Reply>> {
+    return this.askEach(names, (name) => askTwice(() => this.ask(name, call, request)));
+  }
+
   /** Answers only requests addressed to this member by name, because it may have taken over another's address. */
   #answer(bytes: Uint8Array): Uint8Array | null {
     const { to, kind, request, agentVersion } = Object(decodeJson(bytes));

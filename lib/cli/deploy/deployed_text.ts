@@ -1,10 +1,10 @@
 /** Formats the output of `serf deployed`. */
 import { printableLine } from "../../base/printable.ts";
 import type { Deployed, Deployment } from "../../deploy/model/inventory.ts";
-import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
+import { deploymentText } from "../../deploy/model/labels.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";
 import type { RolloutView } from "../../deploy/model/progress.ts";
-import { runText, takenBackText, versionText } from "../../deploy/model/run_text.ts";
+import { requesterText, runText, takenBackText, versionText } from "../../deploy/model/run_text.ts";
 import { listNames } from "../../base/human_text.ts";
 import { needsAttention, secretRows } from "../../report/secret_rows.ts";
 import { columnize, nameCell } from "../output.ts";

@@ -4,10 +4,10 @@
  */
 import { printableLine } from "../../base/printable.ts";
 import type { Deployed } from "../../deploy/model/inventory.ts";
-import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
+import { deploymentText } from "../../deploy/model/labels.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";
 import type { HostResult, RolloutView } from "../../deploy/model/progress.ts";
-import { versionText } from "../../deploy/model/run_text.ts";
+import { requesterText, versionText } from "../../deploy/model/run_text.ts";
 import { ageText, listNames } from "../../base/human_text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { sleep } from "../../support/timing.ts";

@@ -98,7 +98,7 @@ export class FileDistribution {
     this.#isOver = true;
     clock.disarm(this.#renewal);
     this.#claim?.release();
-    void calls.askEach([...this.#hosts.keys()], (member) => calls.ask(member, OFFER, this.#offer));
+    void calls.askAll([...this.#hosts.keys()], OFFER, this.#offer);
   }
 
   /** The progress to display. Reaches 100% only when the set is complete. */

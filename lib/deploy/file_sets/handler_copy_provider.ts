@@ -3,12 +3,9 @@ import type { HandlerFiles } from "../../handlers/script_queue.ts";
 import type { RecordedFiles } from "../records/record.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import type { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
+import type { LocalSetManager } from "./local_set_manager.ts";
 
-export interface FileSource {
-  /** Nothing is fetched before the run asks for copies. */
-  forRun(request: RunRequest): FetchAndCopyTask;
-  onRunEnded(files: FetchAndCopyTask): void;
-}
+type FileSource = Pick<LocalSetManager, "forRun" | "onRunEnded">;
 
 export class HandlerCopyProvider {
   /** Why a handler could not get its files when it reached the front of its queue, or "" if nothing failed. */

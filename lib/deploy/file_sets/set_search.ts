@@ -76,10 +76,7 @@ export class SetSearch {
   /** Asks every member which sets it knows for a version. */
   async knownSets(name: string, version: string): Promise<KnownSet[]> {
     const { calls } = this.#cluster;
-    const replies = await calls.askEach(
-      this.#members(),
-      (member) => calls.ask(member, FIND, { name, version }),
-    );
+    const replies = await calls.askAll(this.#members(), FIND, { name, version });
     return knownIn([...replies.values()]);
   }
 
@@ -119,10 +116,7 @@ export class SetSearch {
     const { calls } = this.#cluster;
     const replies = new Map<string, Reply>();
     for (let at = 0; at < members.length; at += at + FIRST_WAVE) {
-      const wave = await calls.askEach(
-        members.slice(at, 2 * at + FIRST_WAVE),
-        (member) => calls.ask(member, call, request),
-      );
+      const wave = await calls.askAll(members.slice(at, 2 * at + FIRST_WAVE), call, request);
       for (const [member, reply] of wave) replies.set(member, reply);
       if (isEnough([...replies.values()])) break;
     }

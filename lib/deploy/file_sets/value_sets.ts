@@ -45,14 +45,9 @@ export class ValueSets {
   }
 
   add(name: string, revision: Revision, set: SentSet): void {
-    if (this.at(name, revision) === undefined) this.put(name, revision, set);
-  }
-
-  put(name: string, revision: Revision, set: SentSet): void {
+    if (this.at(name, revision) !== undefined) return;
     const retained = this.#retainedRevision(name);
-    const kept = (this.#byName.get(name) ?? []).filter((each) =>
-      isSameRevision(each.revision, retained) && !isSameRevision(each.revision, revision)
-    );
+    const kept = (this.#byName.get(name) ?? []).filter((each) => isSameRevision(each.revision, retained));
     // Delete first, to keep the map ordered by last change.
     this.#byName.delete(name);
     this.#byName.set(name, [...kept, { revision, set }]);

@@ -3,6 +3,7 @@
  * modified.
  */
 import { compareBytewise } from "../../base/go_text.ts";
+import { askTwice } from "../../peers/peer_calls.ts";
 import { hasLeft, isCallable } from "../../peers/roster.ts";
 import type { RetainedEntry } from "../../retained/entry.ts";
 import { hasExtension } from "../../serf/extension.ts";
@@ -57,10 +58,7 @@ export async function findMembers(
   const likely = await select();
   const asked = asksAll ? all : named.filter((member) => likely.has(member) || mayHaveTag(member));
   fleet.facts.clear();
-  await calls.askEach(
-    namesOf(asked.filter(isCallable)),
-    async (name) => await fleet.ask(name) ?? await fleet.ask(name),
-  );
+  await calls.askEach(namesOf(asked.filter(isCallable)), (name) => askTwice(() => fleet.ask(name)));
   // A value that was retained a moment ago may not have reached this member yet.
   const ahead = memberWithNewerValue(fleet, retained.table.get(settings.name));
   if (ahead !== undefined) await retained.pullFrom(ahead);

@@ -26,12 +26,7 @@ export async function prepareRetention(
   );
   const members = [...new Set([...earlier.map(({ member }) => member), ...plan.outside])]
     .filter((member) => !hasLeft(roster.member(member)));
-  const markCurrent = (member: string) =>
-    calls.ask(member, MARK_CURRENT, { ...event, ...files && { files } });
-  const answers = await calls.askEach(
-    members,
-    async (member) => await markCurrent(member) ?? await markCurrent(member),
-  );
+  const answers = await calls.askAllTwice(members, MARK_CURRENT, { ...event, ...files && { files } });
   const doubtful = members.filter((member) => !answers.get(member)?.isAdopted);
   if (doubtful.length === 0) return undefined;
   const advice = plan.wayBack === undefined ? "Repeat the rollout with -skip-current" : "Repeat the rollback";

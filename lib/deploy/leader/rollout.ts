@@ -6,7 +6,7 @@
 import { errorText } from "../../base/error_text.ts";
 import { FileChoice } from "../file_choice/file_choice.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
-import { selectedNames } from "../fleet/member_selection.ts";
+import { checkRecipients, hasLostTargets, selectedNames } from "../fleet/member_selection.ts";
 import { type LeaseId, LeaseSequence } from "../leases/lease.ts";
 import { hasNothingToDo, type Outcome } from "../model/outcome.ts";
 import {
@@ -22,7 +22,6 @@ import type { Revision } from "../../retained/revision.ts";
 import { newId } from "../peers/cluster.ts";
 import { checkFiles, checkFilesExist, checkRollbackFiles } from "../file_choice/file_plan.ts";
 import { Fleet } from "../fleet/fleet.ts";
-import { checkRecipients } from "../fleet/member_selection.ts";
 import { findValueFault } from "./end_state.ts";
 import { type HeldLeases, leasesOf } from "./held_leases.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
@@ -97,14 +96,7 @@ export class Rollout {
     const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
     if (dryRun) checkFilesExist(settings, plan, fleet.facts);
     const checked = checkFiles(settings, plan, fleet);
-    const rollout = new Rollout(
-      leader,
-      listener,
-      settings,
-      checked,
-      fleet,
-      leasesOf(leader, settings, fleet, plan.id),
-    );
+    const rollout = new Rollout(leader, listener, settings, checked, fleet);
     rollout.#files.choice = choice;
     const shortage = dryRun && shortageAtStart(rollout.#state.collectEvidence());
     if (shortage) {
@@ -123,21 +115,13 @@ export class Rollout {
     request: RollbackRequest,
     stop: StopOthers,
   ): Promise<Rollout> {
-    const rollback = await planRequestedRollback(
-      leader,
-      request,
-      stop,
-      (back) => Rollout.#planBack(leader, listener, back),
-    );
+    const planBack = (back: Settings) => Rollout.#planBack(leader, listener, back);
+    const rollback = await planRequestedRollback(leader, request, stop, planBack);
     // Record the marks first, so that the next rollback finds them even if this one ends early or deploys nothing.
     if (!request.dryRun) await rollback.#recorder.recordRollback(rollback.plan);
     const { plan } = rollback;
-    const valueFault = hasNothingToDo(plan) &&
-      await findValueFault(leader, {
-        settings: rollback.#state.settings,
-        fleet: rollback.#fleet,
-        isRetained: false,
-      });
+    const ending = { settings: rollback.#state.settings, fleet: rollback.#fleet, isRetained: false };
+    const valueFault = hasNothingToDo(plan) && await findValueFault(leader, ending);
     if (valueFault) rollback.#state.applyPlan({ ...plan, wayBack: { ...plan.wayBack!, valueFault } });
     return rollback;
   }
@@ -151,14 +135,9 @@ export class Rollout {
     if (saved === undefined) return void saveRollout(leader, undefined);
     const { settings, plan, leaseId } = saved;
     const fleet = new Fleet(leader.cluster, settings);
-    const rollout = new Rollout(
-      leader,
-      listener,
-      settings,
-      plan,
-      fleet,
-      leasesOf(leader, settings, fleet, leaseId || plan.id, new LeaseSequence(saved.leaseSequence ?? 0)),
-    );
+    const sequence = new LeaseSequence(saved.leaseSequence ?? 0);
+    const leases = leasesOf(leader, settings, fleet, leaseId || plan.id, sequence);
+    const rollout = new Rollout(leader, listener, settings, plan, fleet, leases);
     rollout.#saved = saved;
     rollout.#recorder.restore(saved.release, saved.event.revision);
     rollout.#isStopped = saved.isStopped;
@@ -178,14 +157,7 @@ export class Rollout {
     const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
     await checkRollbackFiles(leader, settings, plan, fleet.facts);
     held?.lease.transferToRollback(fleet, settings.version);
-    return new Rollout(
-      leader,
-      listener,
-      settings,
-      plan,
-      fleet,
-      held ?? leasesOf(leader, settings, fleet, plan.id),
-    );
+    return new Rollout(leader, listener, settings, plan, fleet, held);
   }
 
   private constructor(
@@ -194,7 +166,7 @@ export class Rollout {
     settings: Settings,
     plan: RolloutPlan,
     fleet: Fleet,
-    leases: HeldLeases,
+    leases = leasesOf(leader, settings, fleet, plan.id),
   ) {
     const isStopped = () => this.#isEnding;
     const recorder = new ReleaseRecorder(leader, fleet, settings, () => listener.onRelease(this));
@@ -392,7 +364,10 @@ export class Rollout {
     if (rollback === undefined) await Promise.all([lease.giveBack(), batchLease.giveBack()]);
     if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#leader, undefined);
 
-    const hasChangedTags = state.outcome.hasFailure && await state.hasLostTargets(this.#leader.cluster);
+    const hasChangedTags = state.outcome.hasFailure &&
+      await hasLostTargets(this.#leader.cluster, this.#fleet, state.settings, state.plan.targets).catch(() =>
+        false
+      );
     const canPassFailure = isFailure && state.plan.wayBack && canPassFailedHost(state.collectEvidence());
     deadline.reset();
     this.#files.end();

@@ -12,11 +12,9 @@ import type {
   SkippedHost,
 } from "../model/progress.ts";
 import { isRotation, type Settings } from "../model/request.ts";
-import type { Cluster } from "../peers/cluster.ts";
 import { fitting } from "../../peers/peer_calls.ts";
 import type { FleetEvidence } from "../fleet/evidence.ts";
 import type { Fleet } from "../fleet/fleet.ts";
-import { hasLostTargets } from "../fleet/member_selection.ts";
 import { retainsWith, rolesOf } from "./planner.ts";
 import type { RollbackRole, TargetTracker } from "./target_tracker.ts";
 
@@ -87,11 +85,6 @@ export class RolloutState {
       this.#results.some(({ hasNotBegun }) => !hasNotBegun);
   }
 
-  /** See {@linkcode hasLostTargets}. */
-  hasLostTargets(cluster: Cluster): Promise<boolean> {
-    return hasLostTargets(cluster, this.#fleet, this.settings, this.#plan.targets).catch(() => false);
-  }
-
   /** Switches to a new plan. Hosts that already have a result or the payload keep their state. */
   applyPlan(plan: RolloutPlan): void {
     const unneeded = new Set(
@@ -110,14 +103,8 @@ export class RolloutState {
     this.#skipped = this.#skipped.filter(({ member }) => done.has(member));
     const current = [...this.#skipped.map(({ member }) => member), ...others(plan.current)];
     const [down, silent, outside] = [others(plan.down), others(plan.silent), others(plan.outside)];
-    this.#plan = {
-      ...plan,
-      targets: this.#trackers.map(({ member }) => member),
-      current,
-      down,
-      silent,
-      outside,
-    };
+    const targets = this.#trackers.map(({ member }) => member);
+    this.#plan = { ...plan, targets, current, down, silent, outside };
   }
 
   /** Adds a result. A host that succeeds and later fails gets a second result. */

@@ -35,13 +35,8 @@ export async function whenSpare(
   if (shared.length === 0) return await work();
   if (!isSpare()) return;
   const { version } = versionIn(request);
-  const lease = new BatchLease(cluster, {
-    ownerId: newId(random),
-    name: request.name,
-    version,
-    by: "",
-    from,
-  });
+  const owner = { ownerId: newId(random), name: request.name, version, by: "", from };
+  const lease = new BatchLease(cluster, owner);
   await lease.acquire(shared.map(drainClaim), true);
   if (lease.state.claims.length > 0 && isSpare()) await work();
   await lease.giveBack();

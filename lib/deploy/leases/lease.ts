@@ -43,6 +43,18 @@ export type Lease = LeaseId & Omit<LeaseMessage, "id">;
 /** The deployment that requests a lease. A leader that has to wait for the lease shows this owner to its user. */
 export type LeaseOwner = Pick<Lease, "ownerId" | "name" | "version" | "files" | "by" | "from">;
 
+/** A lease that has no claims yet. Only a rollout's lease names the files. */
+export function newLease(kind: LeaseId["kind"], { files, ...owner }: LeaseOwner): Lease {
+  return {
+    kind,
+    ...owner,
+    ...kind === "rollout" && files && { files },
+    claims: [],
+    restarting: [],
+    awayMs: 0,
+  };
+}
+
 /** Numbers the messages about one owner's leases. */
 export class LeaseSequence {
   #last: number;

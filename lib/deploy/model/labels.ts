@@ -2,8 +2,6 @@
 import { requesterText } from "./run_text.ts";
 import { identityOf, labelOf, type Versioned } from "./version_identity.ts";
 
-export { requesterText };
-
 const USER_LENGTH_MAX = 64;
 
 /** Truncates the user name that a client claims. */

@@ -222,12 +222,8 @@ export function goodVersionOf(
   value: GoodVersion & { readonly revision: Revision } | undefined,
 ): GoodVersion | undefined {
   const success = runs.findLast(isGoodRun);
-  if (
-    value !== undefined &&
-    (success === undefined || success.revision && isNewer(value.revision, success.revision))
-  ) {
-    return { version: value.version, ...value.files && { files: value.files } };
-  }
+  const isValueNewer = value && (!success || success.revision && isNewer(value.revision, success.revision));
+  if (isValueNewer) return { version: value.version, ...value.files && { files: value.files } };
   return success?.version === undefined ? undefined : identityOf(success);
 }
 
@@ -244,27 +240,16 @@ export function changesGoodVersion(
  * Builds the most complete record of a release from the members' copies. The copies can differ: a host that accepts no
  * files doesn't know an event's file set, and old records lack some fields.
  */
-export function bestRecord<
-  T extends Pick<
-    Release,
-    "files" | "isAmended" | "namedFiles" | "retains" | "away" | "keptFrom" | "unchanged"
-  >,
->(
-  records: readonly T[],
-): T {
+export function bestRecord<T extends Release>(records: readonly T[]): T {
   const best = records.find(({ isAmended }) => isAmended) ?? records.find(({ files }) => files) ??
     records[0]!;
   const namedFiles = records.find((each) => each.namedFiles)?.namedFiles;
   const { retains, away } = records.find((each) => each.retains !== undefined) ?? {};
-  const keptFrom = records.find((each) => each.files === best.files && each.keptFrom !== undefined)?.keptFrom;
-  const unchanged = records.find((each) => each.unchanged)?.unchanged;
   return {
     ...best,
     ...namedFiles && { namedFiles },
     ...retains !== undefined && { retains },
     ...away && { away },
-    ...keptFrom !== undefined && { keptFrom },
-    ...unchanged && { unchanged },
   };
 }
 

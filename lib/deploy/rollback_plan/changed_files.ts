@@ -33,10 +33,7 @@ async function compare(
   const usersOf = (id: string) =>
     everyoneIn(history).filter(({ runs }) => runs.some(({ files }) => files === id));
   const asked = usersOf(to.files).filter((host) => presentOn(host).files === from.files).slice(0, ASKED_MAX);
-  const replies = await calls.askEach(
-    asked.map(({ member }) => member),
-    (member) => calls.ask(member, CHANGES, { name, id: to.files }),
-  );
+  const replies = await calls.askAll(asked.map(({ member }) => member), CHANGES, { name, id: to.files });
   const changed = [...replies.values()].flatMap(({ names }) => names);
   if (changed.length > 0) return changed;
   const sets = await Promise.all(
