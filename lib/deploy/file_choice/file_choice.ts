@@ -3,7 +3,6 @@
  * is planned, so that the transfer can start, and again when its turn comes.
  */
 import { ENV_FILE } from "../../app_contract/file_names.ts";
-import type { Revision } from "../../retained/revision.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import { askHistory } from "../fleet/histories.ts";
@@ -16,19 +15,18 @@ import { groupByVersion, identityOf } from "../model/version_identity.ts";
 import { groupsText, lastRunOf, quoted } from "../rollback/history.ts";
 import { keyIn, type Secrets, selects } from "../secrets/choice.ts";
 import { type Draft, isRepeat, sendsOf, sharedWith } from "../secrets/new_sends.ts";
-import { selectorOf } from "../secrets/selector.ts";
 import { type Command, namesVersion } from "./command.ts";
 import { checkGroups, checkPayload, checkPromotion, checkUnlisted } from "./refusals.ts";
 import { VersionChoice } from "./version_choice.ts";
 
-/** The revision of a rollout's request, and a stamp that is newer than every run and send so far. */
+/** The stamp of a rollout's request, and a stamp that is newer than every run and send so far. */
 export interface Turn {
-  readonly requested: Revision;
+  readonly requested: number;
   readonly stamp: number;
 }
 
 /** Until the rollout has its turn, its sends only have to be newer than all others. */
-const PLANNED = { requested: { stamp: Number.MAX_SAFE_INTEGER }, stamp: Number.MAX_SAFE_INTEGER };
+const PLANNED: Turn = { requested: Number.MAX_SAFE_INTEGER, stamp: Number.MAX_SAFE_INTEGER };
 
 export class FileChoice {
   readonly #leader: LeaderContext;
@@ -74,7 +72,7 @@ export class FileChoice {
     return await this.#choose(fleet, turn());
   }
 
-  async #choose(fleet: Fleet, turn: typeof PLANNED): Promise<Settings> {
+  async #choose(fleet: Fleet, turn: Turn): Promise<Settings> {
     const { members, facts, inquiry } = fleet;
     const settings = this.#asked;
     if (inquiry === undefined) return settings;
@@ -94,20 +92,15 @@ export class FileChoice {
     for (const file of namedFiles) {
       if (secretNames.has(file)) uploaded.push(await this.#upload!.makeSecret(file));
     }
-    const sent = [
-      ...uploaded,
-      ...dropped.filter((file) => secretNames.has(file)).map((file) => ({ file, key: DROPPED })),
-    ];
+    const removed = dropped.filter((file) => secretNames.has(file));
+    const sent = [...uploaded, ...removed.map((file) => ({ file, key: DROPPED }))];
     const { cluster: { clock, self }, files: { secrets: { log } } } = this.#leader;
-    const to = sent.length === 0
-      ? {}
-      : await selectorOf(settings, members.selected.map((each) => inquiry.tagged(each)), clock);
+    const to = sent.length === 0 ? {} : await inquiry.selectorFor(settings, members.selected);
     const secrets = await inquiry.secrets(undefined, to);
     const common = {
       to,
+      ...turn,
       rank: turn.stamp,
-      stamp: turn.stamp,
-      requested: turn.requested.stamp,
       ...namesVersion(command) && { cameWith: version },
       by: settings.by,
       from: self,

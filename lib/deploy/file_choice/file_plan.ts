@@ -1,12 +1,10 @@
 /** Plans the file transfer for a rollout: which hosts need the files, and whether they exist. */
 import { listNames } from "../../base/human_text.ts";
-import type { SetSearch } from "../file_sets/set_search.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import { replacesValue } from "../fleet/member_selection.ts";
 import type { Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
-import type { VersionIdentity } from "../model/version_identity.ts";
 import type { HostFacts } from "../peers/calls.ts";
 import { FilesGone } from "../rollback/gone_files.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
@@ -33,17 +31,8 @@ export async function checkRollbackFiles(
   );
   const isNeeded = receiversOf(plan, facts).length > 0;
   for (const needed of [...isNeeded ? [settings] : [], ...others ?? []]) {
-    if (needed.files !== "" && !await hasWholeSet(search, settings.name, needed)) throw new FilesGone(needed);
+    if (needed.files !== "" && !await search.hasWhole(settings.name, needed)) throw new FilesGone(needed);
   }
-}
-
-/** True if a live member has all files of a version. */
-export async function hasWholeSet(
-  search: SetSearch,
-  name: string,
-  { version, files }: VersionIdentity,
-): Promise<boolean> {
-  return (await search.knownSets(name, version)).some(({ set, isWhole }) => set.id === files && isWhole);
 }
 
 /**
@@ -53,9 +42,8 @@ export async function hasWholeSet(
  */
 export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Facts): void {
   const receivers = receiversOf(plan, facts);
-  if (
-    settings.files !== "" || settings.someSet !== undefined || settings.hasNoFiles || receivers.length === 0
-  ) return;
+  const isKnown = settings.files !== "" || settings.someSet !== undefined || settings.hasNoFiles;
+  if (isKnown || receivers.length === 0) return;
   throw new Error(
     `No live member has the files of ${versionText(settings)}, so it would fail on ${
       listNames(receivers)
@@ -83,9 +71,8 @@ export function checkFiles(settings: Settings, plan: RolloutPlan, fleet: Fleet):
       const { version, files: retained = files } = facts.get(member)!.retained ?? {};
       return version === settings.version && retained !== files;
     });
-  const alone = `the files will not be sent with the payload to ${
-    listNames(without)
-  }, where no handler sets 'files'`;
+  const hosts = listNames(without);
+  const alone = `the files will not be sent with the payload to ${hosts}, where no handler sets 'files'`;
   const other = "this payload is still retained with different files, which new hosts will get. " +
     "To replace them, roll out to all hosts with -retain";
   return {

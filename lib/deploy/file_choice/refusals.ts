@@ -1,6 +1,5 @@
 /** Refuses a rollout that may give a host the wrong secret, and says how to continue. See files.md for A to E. */
 import { listNames } from "../../base/human_text.ts";
-import { fileFlags } from "../model/advised_command.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { UNLISTED_ADVICE } from "../model/secret_text.ts";
@@ -33,21 +32,18 @@ export function checkPromotion(command: Command, secrets: Secrets): void {
   const { version, namedFiles, dropped = [] } = settings;
   const movers = takers.filter(({ runs }) => (runs.findLast(isGoodRun)?.version ?? version) !== version)
     .flatMap(({ member }) => secrets.hosts.get(member) ?? []);
-  for (
-    const file of secrets.files().filter((file) => !namedFiles.includes(file) && !dropped.includes(file))
-  ) {
+  for (const file of secrets.files()) {
+    if (namedFiles.includes(file) || dropped.includes(file)) continue;
     const lacking = lackingSecret(secrets, file, version, movers);
     if (lacking.length === 0) continue;
-    const isDrop = secrets.sends.findLast((send) =>
-      send.file === file && send.cameWith === version
-    )!.key === DROPPED;
+    const send = secrets.sends.findLast((each) => each.file === file && each.cameWith === version)!;
+    const [change, flag] = send.key === DROPPED ? ["removal of", "-drop"] : ["new", "-file"];
     throw new Error(
-      `${versionText(settings)} came with a ${
-        isDrop ? "removal of" : "new"
-      } ${file}, which was not sent to ` +
-        `${listNames(lacking)}. To send it there too, add ${fileFlags([file], isDrop ? [] : [file])}. ` +
-        "To promote only the version, run: " +
-        commandWith(command, { keepFiles: true }),
+      `${versionText(settings)} came with a ${change} ${file}, which was not sent to ${
+        listNames(lacking)
+      }. ` +
+        `To send it there too, add ${flag}=${file}. ` +
+        `To promote only the version, run: ${commandWith(command, { keepFiles: true })}`,
     );
   }
 }

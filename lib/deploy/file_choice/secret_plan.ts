@@ -7,7 +7,6 @@ import type { RolloutPlan } from "../model/progress.ts";
 import { isRollback, type Settings } from "../model/request.ts";
 import { awaitedText, sendingCommand } from "../model/secret_text.ts";
 import { distinct, identityOf } from "../model/version_identity.ts";
-import type { Inquiry } from "../secrets/inquiry.ts";
 import { commandWith } from "./command.ts";
 
 /**
@@ -26,10 +25,7 @@ export async function planSecrets(
   const takers = members.targets.filter((member) => facts.get(member)!.takesFiles);
   const secrets = await inquiry.secrets(settings.secrets);
   const old = takers.filter((member) => inquiry.answers.get(member)?.state === "");
-  if (
-    old.length > 0 &&
-    (secrets.sends.length > 0 || await hasStoredSecret(leader, fleet, inquiry, settings, old))
-  ) {
+  if (old.length > 0 && (secrets.sends.length > 0 || await hasStoredSecret(leader, fleet, settings, old))) {
     throw new Error(
       `'${name}' has secrets, and ${listNames(old)} must be upgraded to get them from this agent. ` +
         "Or use -node to select only hosts that run the same agent version, and run the command on one of them",
@@ -53,16 +49,13 @@ export async function planSecrets(
   fleet.withOldSecrets = new Set(
     choices.filter((each) => secrets.outdatedOn(each.host, each).length > 0).map(({ host }) => host.name),
   );
-  const changed = isRollback(settings)
-    ? []
-    : settings.secrets?.sends.filter(({ kind }) => kind !== "echo") ?? [];
+  const sends = isRollback(settings) ? [] : settings.secrets?.sends ?? [];
+  const changed = sends.filter(({ kind }) => kind !== "echo");
+  const reason = () =>
+    awaitedText(files, listNames(names), sendingCommand(name, versionIn(settings), files, names));
   return {
     silent,
-    warnings: withoutSecret.length === 0 ? [] : [
-      `${listNames(names)} will be left out, because ${
-        awaitedText(files, listNames(names), sendingCommand(name, versionIn(settings), files, names))
-      }`,
-    ],
+    warnings: withoutSecret.length === 0 ? [] : [`${listNames(names)} will be left out, because ${reason()}`],
     ...withoutSecret.length > 0 && { withoutSecret },
     ...changed.length > 0 && { secrets: [...new Set(changed.map(({ file }) => file))] },
   };
@@ -71,15 +64,13 @@ export async function planSecrets(
 /** True if the version to deploy, or one that these hosts have, contains a secret. */
 async function hasStoredSecret(
   { files: { search } }: LeaderContext,
-  { facts }: Fleet,
-  inquiry: Inquiry,
+  { facts, inquiry }: Fleet,
   settings: Settings,
   members: readonly string[],
 ): Promise<boolean> {
-  const secrets = inquiry.files;
-  const versions = distinct(
-    [settings, ...members.flatMap((member) => facts.get(member)!.good ?? [])].map(identityOf),
-  );
+  const secrets = inquiry!.files;
+  const good = members.flatMap((member) => facts.get(member)!.good ?? []);
+  const versions = distinct([settings, ...good].map(identityOf));
   for (const { version, files: id } of versions.filter(({ files }) => files)) {
     const set = await search.byId({ name: settings.name, version, id }, members[0]!);
     if (set?.files.some(({ name }) => secrets.has(name))) return true;

@@ -69,14 +69,11 @@ export class VersionChoice {
     const builds = this.#buildsOf(known);
     const [first, second] = builds;
     if (first === undefined) {
+      const label = versionText(settings);
       throw new Error(
         known.some(({ isWhole }) => isWhole)
-          ? `The files of ${
-            versionText(settings)
-          } are not reused, because they were rolled back. Send them again with -file`
-          : `No live member has the files of ${
-            versionText(settings)
-          }. Start a host that has them, or roll out with -file`,
+          ? `The files of ${label} are not reused, because they were rolled back. Send them again with -file`
+          : `No live member has the files of ${label}. Start a host that has them, or roll out with -file`,
       );
     }
     if (named.length > 0) {
@@ -86,13 +83,8 @@ export class VersionChoice {
     const ids = builds.flatMap((build) => build.ids);
     const names = this.#codeIn(namesIn(first.set));
     const files = first.set.id;
-    const kept = keepFiles &&
-      {
-        kept: {
-          from: labelOf({ version, files }),
-          names: namesIn(first.set).filter((file) => !this.#secrets.has(file)),
-        },
-      };
+    const keptNames = namesIn(first.set).filter((file) => !this.#secrets.has(file));
+    const kept = keepFiles && { kept: { from: labelOf({ version, files }), names: keptNames } };
     const isShared = ids.length === 1 || takers.some(({ runs }) => !runningWith(runs, version));
     if (second !== undefined && (isShared || settings.retain)) {
       throw new Error(this.#severalBuildsText(builds));
@@ -200,13 +192,13 @@ export class VersionChoice {
 
   /** A mistyped name would leave the file in place. Repeating a drop is fine. */
   #checkDropped(present: readonly string[]): void {
-    const { dropped, inquiry } = this.#command;
+    const { settings, dropped, inquiry } = this.#command;
     const names = new Set([...present, ...inquiry.hosts.flatMap(({ fileNames }) => fileNames)]);
     const unknown = dropped.find((file) => file !== SIGNATURE_FILE && !names.has(file));
     if (unknown === undefined) return;
     const others = present.length === 0 ? "" : ` The targets have the ${filesText([...new Set(present)])}.`;
     const command = commandWith(this.#command, {
-      dropped: this.#command.settings.dropped!.filter((file) => file !== unknown),
+      dropped: settings.dropped!.filter((file) => file !== unknown),
     });
     throw new Error(
       `-drop=${unknown} names a file that no host has.${others} Correct the name, or run: ${command}`,
@@ -263,9 +255,8 @@ export class VersionChoice {
 
   #presentOf({ set, ids }: Build): Present {
     const { settings: { version }, takers } = this.#command;
-    const members = takers.filter(({ runs }) => ids.includes(runningWith(runs, version)?.files ?? "-")).map((
-      { member },
-    ) => member);
+    const isRunner = ({ runs }: MemberHistory) => ids.includes(runningWith(runs, version)?.files ?? "-");
+    const members = takers.filter(isRunner).map(({ member }) => member);
     return { version, files: set.id, holder: members[0] ?? "", members };
   }
 
@@ -273,10 +264,8 @@ export class VersionChoice {
   #runnersOf(build: Build): string[] {
     const { settings: { version }, inquiry } = this.#command;
     const others = [...inquiry.answers].filter(([, { host }]) => {
-      const run = runningWith(
-        host?.runs.map((run) => ({ ...run, state: run.isOk ? "ok" : "failed" } as const)) ?? [],
-        version,
-      );
+      const runs = host?.runs.map((run) => ({ ...run, state: run.isOk ? "ok" : "failed" } as const));
+      const run = runningWith(runs ?? [], version);
       return run !== undefined && build.ids.includes(run.files);
     });
     return [...this.#presentOf(build).members, ...others.map(([member]) => member)];
@@ -311,9 +300,8 @@ export class VersionChoice {
   /** True if the event has secrets, and no target has any other file. */
   async #hasOnlySecrets(): Promise<boolean> {
     const present = this.#presentVersions();
-    if (present.length === 0 || !this.#leader.files.secrets.log.has(this.#command.settings.name)) {
-      return false;
-    }
+    const hasSecrets = this.#leader.files.secrets.log.has(this.#command.settings.name);
+    if (present.length === 0 || !hasSecrets) return false;
     return (await Promise.all(present.map((base) => this.#namesOf(base)))).flat().length === 0;
   }
 
@@ -327,11 +315,8 @@ export class VersionChoice {
   async #listOf(base: Base): Promise<FileList | undefined> {
     const list = base.files && await this.#leader.files.listOf(this.#command.settings.name, base);
     if (list !== undefined) return list || undefined;
-    throw new Error(
-      `The files of ${
-        labelOf(base)
-      } cannot be kept: no live member has them. Pass all files with -file, and omit -keep-files`,
-    );
+    const advice = "Pass all files with -file, and omit -keep-files";
+    throw new Error(`The files of ${labelOf(base)} cannot be kept: no live member has them. ${advice}`);
   }
 
   #codeIn(names: readonly string[]): string[] {

@@ -8,6 +8,7 @@ import type { FileSet, NamedSize } from "../../transfer/file_set.ts";
 import type { Claim } from "../../transfer/file_sets.ts";
 import type { Upload, UploadUse } from "../../transfer/upload.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
+import type { KnownSet } from "./calls.ts";
 import type { FileClaims } from "./file_claims.ts";
 import type { SetSearch } from "./set_search.ts";
 
@@ -81,11 +82,7 @@ export class CommandUpload {
 
   /** Makes and claims a set with only this secret. @throws like {@linkcode makeVersion}. */
   async makeSecret(file: string): Promise<SecretCopy> {
-    const claim = await this.#claim(
-      await (await this.#upload).finish(undefined, (each) => each === file),
-      [],
-      false,
-    );
+    const claim = await this.#claim(await (await this.#upload).finish(undefined, (each) => each === file));
     return { file, key: contentKey(contentOf(await claim.list(), file)!), set: claim.set };
   }
 
@@ -103,11 +100,7 @@ export class CommandUpload {
     this.#upload.then((upload) => upload.close(), () => {});
   }
 
-  async #claim(
-    made: FileSet,
-    known: readonly { readonly set: FileSet }[],
-    isListOnly: boolean,
-  ): Promise<Claim> {
+  async #claim(made: FileSet, known: readonly KnownSet[] = [], isListOnly = false): Promise<Claim> {
     if (this.#isClosed) throw new Error("the upload has ended");
     const set = [...known, ...this.#made].find(({ set }) => set.digest === made.digest)?.set ?? made;
     const claim = this.#claims.claim(set, "", { isListOnly: isListOnly || this.isDryRun });

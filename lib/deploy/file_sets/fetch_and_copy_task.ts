@@ -8,7 +8,6 @@ import type { Clock } from "../../base/ports.ts";
 import { filesText } from "../../transfer/file_set.ts";
 import type { PrivateCopy } from "../../transfer/private_copy.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import type { SecretUse } from "../model/sends.ts";
 import type { RecordedFiles } from "../records/record.ts";
 import type { RunClaim } from "./file_claims.ts";
 import { STALL_MS } from "./calls.ts";
@@ -19,20 +18,18 @@ const POLL_MS = 1_000;
 /** If no piece arrives for this long, users are told that the transfer has stalled. */
 const QUIET_MS = 10_000;
 
-export type RunFiles = RunClaim & { readonly secrets: readonly SecretUse[] };
-
 export class FetchAndCopyTask {
   /** True once a handler has taken a copy. */
   isUsed = false;
   /** True if the last attempt failed because this host refuses the files. */
   isRefused = false;
   readonly #clock: Clock;
-  readonly #claimSet: () => Promise<RunFiles | undefined>;
+  readonly #claimSet: () => Promise<RunClaim | undefined>;
   readonly #advice: string;
   readonly #unused: PrivateCopy[] = [];
   readonly #used: PrivateCopy[] = [];
   readonly #closed = Promise.withResolvers<void>();
-  #claim: RunFiles | undefined = undefined;
+  #claim: RunClaim | undefined = undefined;
   /** The copy operation in progress. Resolves to an error message, or "" on success. */
   #copying: Promise<string> | undefined = undefined;
   #failure = "";
@@ -42,7 +39,7 @@ export class FetchAndCopyTask {
    * @param claimSet finds and claims the file set. Returns undefined if no member currently has the set.
    * @param advice tells the user what to do if the files don't arrive.
    */
-  constructor(clock: Clock, claimSet: () => Promise<RunFiles | undefined>, advice: string) {
+  constructor(clock: Clock, claimSet: () => Promise<RunClaim | undefined>, advice: string) {
     this.#clock = clock;
     this.#claimSet = claimSet;
     this.#advice = advice;

@@ -13,8 +13,9 @@ import { FILE_SET, type FileSet, isValidSet } from "../../transfer/file_set.ts";
 import type { Claim, ClaimOptions, FileSets, KeptSets, Progress } from "../../transfer/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { waitAtMost } from "../../support/timing.ts";
+import type { SecretUse } from "../model/sends.ts";
 import { OFFER_MS } from "./calls.ts";
-import type { ChosenSecret } from "../secrets/choice.ts";
+import type { Admitted } from "./set_admission.ts";
 import { firstOfEachSet } from "./set_policy.ts";
 
 const KEY = "files claimed";
@@ -34,7 +35,7 @@ export interface SetOwner {
 }
 
 /** The files of one run. `progress` is that of the first set that is incomplete. */
-export type RunClaim = Omit<Claim, "list">;
+export type RunClaim = Omit<Claim, "list"> & { readonly secrets: readonly SecretUse[] };
 
 export class FileClaims {
   /** The store. It is undefined until {@linkcode open} has succeeded. */
@@ -133,16 +134,9 @@ export class FileClaims {
 
   /**
    * Claims a run's version and its secrets as one.
-   * @param hidden the files of the version's set that the handler must not get.
    * @param holder a member that probably has the version's set, or "".
    */
-  claimForRun(
-    set: FileSet,
-    hidden: readonly string[],
-    secrets: readonly ChosenSecret[],
-    holder: string,
-    copies: number,
-  ): RunClaim {
+  claimForRun({ set, hidden, secrets }: Admitted, holder: string, copies: number): RunClaim {
     const names = set.files.map(({ name }) => name).filter((name) => !hidden.includes(name));
     const parts = [
       ...names.length > 0 ? [{ set, names, holder }] : [],
@@ -154,6 +148,7 @@ export class FileClaims {
     const loaded = Promise.all(claims.map((claim) => claim.loaded));
     return {
       set,
+      secrets: secrets.map(({ holder: _, ...use }) => use),
       loaded,
       get progress() {
         return claims.find(({ progress }) => !progress.isWhole)?.progress ?? { ...NOT_BEGUN, isWhole: true };

@@ -87,7 +87,7 @@ export class LocalSetManager {
   #isReady = false;
 
   constructor(options: LocalSetManagerOptions) {
-    const { cluster, support, extras, logger } = options;
+    const { cluster, support, extras } = options;
     const { clock, calls } = cluster;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
     const open = (kept: () => KeptSets) =>
@@ -109,11 +109,8 @@ export class LocalSetManager {
       },
     });
     this.#retention = new SetRetention({
+      ...options,
       clock,
-      logger,
-      extras,
-      records: options.records,
-      retained: options.retained,
       versionsKept: support.versionsKept,
       retainedSet: (name) => this.#retainedSet(name),
       secretSets: (name, versions) => this.secrets.keptSets(name, versions),
@@ -122,13 +119,7 @@ export class LocalSetManager {
     });
     this.#claims = new FileClaims(clock, extras, { open, needed: () => this.#retention.update() });
     this.#offers = new Offers(clock, this.#claims, (name) => this.#copiesFor(name));
-    calls.serve(
-      FIND,
-      (request, agentVersion) =>
-        separatesSecrets(agentVersion) || !this.secrets.log.has(request.name)
-          ? this.#find(request)
-          : { sets: [] },
-    );
+    calls.serve(FIND, (request, agentVersion) => this.#find(request, agentVersion));
     calls.serve(
       HOLDS,
       (set) => ({ isWhole: this.#hasWhole(set), hasPart: this.sets?.hasPart(set) ?? false }),
@@ -255,16 +246,13 @@ export class LocalSetManager {
   prepare(value: RetainedEntry, handlers: readonly EventHandler[]): CatchUpPrefetcher | undefined {
     const { cluster: { clock }, onChanged } = this.#options;
     const count = handlers.filter(({ files }) => files).length;
-    if (count === 0 || this.#awaited.has(value)) return count === 0 ? undefined : this.#awaited.get(value);
+    if (count === 0) return undefined;
+    if (this.#awaited.has(value)) return this.#awaited.get(value);
     const subject = deploymentText(value.name, versionIn(value).version);
     const onFailure = (failure: string) =>
       this.#warn(`The catch-up to ${subject} is waiting for its files: ${failure}`);
-    const awaited = new CatchUpPrefetcher(
-      clock,
-      this.#newFiles(catchUpWith(value)),
-      count,
-      { onChanged, onFailure },
-    );
+    const files = this.#newFiles(catchUpWith(value));
+    const awaited = new CatchUpPrefetcher(clock, files, count, { onChanged, onFailure });
     this.#awaited.set(value, awaited);
     return awaited;
   }
@@ -328,16 +316,7 @@ export class LocalSetManager {
         await sleep(this.#options.cluster.clock, REJOIN_PAUSE_MS);
         admitted = await this.#admit(request);
       }
-      if (admitted === undefined) return undefined;
-      const { set, hidden, secrets } = admitted;
-      const claim = this.#claims.claimForRun(
-        set,
-        hidden,
-        secrets,
-        request.from,
-        this.#copiesFor(request.name),
-      );
-      return Object.assign(claim, { secrets: secrets.map(({ holder: _, ...use }) => use) });
+      return admitted && this.#claims.claimForRun(admitted, request.from, this.#copiesFor(request.name));
     };
     const flags = request.trigger === "catch-up" ? "-retain -file" : "-file";
     const advice = request.trigger === "rollout" && request.intent !== "rollback"
@@ -371,7 +350,8 @@ export class LocalSetManager {
   }
 
   /** Answers {@linkcode FIND} with the file sets that this member knows. */
-  #find({ name, version, id, revision }: FindRequest): FindReply {
+  #find({ name, version, id, revision }: FindRequest, agentVersion: string): FindReply {
+    if (!separatesSecrets(agentVersion) && this.secrets.log.has(name)) return { sets: [] };
     const runs = this.#options.records.markedRuns(name);
     const uses = usesOf(runs).filter((use) => use.version === version);
     const match = id === undefined

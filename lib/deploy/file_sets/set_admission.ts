@@ -82,16 +82,12 @@ export async function admit(local: AdmissionHost, request: RunRequest): Promise<
     checkUnlisted(local, request, set, inquiry.files);
   }
   if (awaited.length > 0) {
-    throw new Error(
-      awaitedText(awaited, "this host", sendingCommand(name, versionIn(request), awaited, [self])),
-    );
+    const advice = sendingCommand(name, versionIn(request), awaited, [self]);
+    throw new Error(awaitedText(awaited, "this host", advice));
   }
   // A rollout's own sends may not have reached this host any other way.
-  local.secrets.log.add(
-    name,
-    command?.sends.filter(({ id }) => secrets.some(({ send }) => send === id)) ?? [],
-    true,
-  );
+  const used = command?.sends.filter(({ id }) => secrets.some(({ send }) => send === id)) ?? [];
+  local.secrets.log.add(name, used, true);
   return {
     set,
     hidden,
@@ -122,14 +118,12 @@ async function findSet(local: AdmissionHost, request: RunRequest): Promise<Found
   const own = runningWith(local.runs, version)?.recorded;
   const [build, other] = buildsOf(known, own ? [setOf(own)?.id ?? ""] : [], local.retained);
   if (other !== undefined) {
-    const flags = [
-      ...selectionFlags({ filterNodes: [local.cluster.self], filterTags: {} }),
-    ];
+    const flags = selectionFlags({ filterNodes: [local.cluster.self], filterTags: {} });
     throw new RefusedFiles(
-      `other hosts run several builds of ${
-        versionText({ version })
-      }. To choose one, add its files with -file to ` +
-        `\`${rolloutCommandOrPattern(flags, name, versionIn(request))}\``,
+      `other hosts run several builds of ${versionText({ version })}. ` +
+        `To choose one, add its files with -file to \`${
+          rolloutCommandOrPattern(flags, name, versionIn(request))
+        }\``,
     );
   }
   const set = build?.set ?? match;

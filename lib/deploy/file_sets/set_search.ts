@@ -6,6 +6,7 @@ import { shuffle } from "../../base/sampling.ts";
 import { peersOf } from "../../peers/roster.ts";
 import { type FileSet, isValidSet } from "../../transfer/file_set.ts";
 import type { SentSet } from "../model/origins.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { PeerCall } from "../../peers/peer_calls.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./calls.ts";
@@ -75,9 +76,13 @@ export class SetSearch {
 
   /** Asks every member which sets it knows for a version. */
   async knownSets(name: string, version: string): Promise<KnownSet[]> {
-    const { calls } = this.#cluster;
-    const replies = await calls.askAll(this.#members(), FIND, { name, version });
+    const replies = await this.#cluster.calls.askAll(this.#members(), FIND, { name, version });
     return knownIn([...replies.values()]);
+  }
+
+  /** True if a live member has all files of a version. */
+  async hasWhole(name: string, { version, files }: VersionIdentity): Promise<boolean> {
+    return (await this.knownSets(name, version)).some(({ set, isWhole }) => set.id === files && isWhole);
   }
 
   /**
@@ -90,10 +95,8 @@ export class SetSearch {
     for (const member of likely.filter((name) => name !== self)) {
       if ((await calls.ask(member, HOLDS, { digest }))?.isWhole) return [member];
     }
-    const replies = [
-      ...await this.#ask(HOLDS, { digest }, peers, (all) => all.some(({ isWhole }) => isWhole)),
-    ];
-    const holding = replies.filter(([, { hasPart }]) => hasPart);
+    const replies = await this.#ask(HOLDS, { digest }, peers, (all) => all.some(({ isWhole }) => isWhole));
+    const holding = [...replies].filter(([, { hasPart }]) => hasPart);
     holding.sort(([, a], [, b]) => Number(b.isWhole) - Number(a.isWhole));
     return holding.slice(0, HOLDERS_MAX).map(([member]) => member);
   }
@@ -125,10 +128,8 @@ export class SetSearch {
 }
 
 function witnessesOf(replies: ReadonlyMap<string, FindReply>, { id }: SentSet): string[] {
-  return [...replies].filter(([, { match, sets }]) =>
-    match?.id === id || sets.some(({ set }) => set.id === id)
-  )
-    .map(([member]) => member);
+  const knows = ({ match, sets }: FindReply) => match?.id === id || sets.some(({ set }) => set.id === id);
+  return [...replies].filter(([, reply]) => knows(reply)).map(([member]) => member);
 }
 
 function matchesIn(replies: readonly FindReply[]): SentSet[] {

@@ -17,10 +17,8 @@ export function lastRotation(history: DeploymentHistory, secrets: Secrets, isAut
   const sinceStamp = Math.max(lastRelease, lastKeepingStamp(history));
   const sends = sentToSelected(history, secrets);
   const rotations = sends.filter(({ kind, requested }) => kind === "rotation" && requested >= sinceStamp);
-  const [last, ...earlier] = Map.groupBy(
-    rotations.sort((a, b) => b.stamp - a.stamp),
-    ({ requested }) => requested,
-  ).values();
+  rotations.sort((a, b) => b.stamp - a.stamp);
+  const [last, ...earlier] = Map.groupBy(rotations, ({ requested }) => requested).values();
   if (last === undefined) return [];
   const isComplete = ([first]: readonly Send[]) =>
     isForAll(first!.to) || selectorKey(first!.to) === selectorKey(last[0]!.to);
@@ -51,10 +49,9 @@ export function sendsSince(
   const stampsOn = (members: Iterable<string>) =>
     Array.from(members, (member) => secrets.hosts.get(member)?.runs ?? []).flat()
       .filter((run) => run.isOk && run.version === version && run.files === files).map(({ stamp }) => stamp);
-  const stamps = [stampsOn(history.hosts.keys()), stampsOn(secrets.hosts.keys())].find(({ length }) =>
-    length > 0
-  );
-  const last = stamps?.reduce((a, b) => Math.max(a, b)) ?? Infinity;
+  const own = stampsOn(history.hosts.keys());
+  const stamps = own.length > 0 ? own : stampsOn(secrets.hosts.keys());
+  const last = stamps.length > 0 ? stamps.reduce((a, b) => Math.max(a, b)) : Infinity;
   return sentToSelected(history, secrets).filter(({ requested }) => requested > last);
 }
 
@@ -77,13 +74,8 @@ function lastKeepingStamp(history: DeploymentHistory): number {
 
 function sentToSelected({ selected }: DeploymentHistory, secrets: Secrets): Send[] {
   if (selected === undefined) return [...secrets.sends];
-  return [
-    ...new Set(
-      [...selected].flatMap((member) => secrets.hosts.get(member) ?? []).flatMap((host) =>
-        secrets.sentTo(host)
-      ),
-    ),
-  ];
+  const hosts = [...selected].flatMap((member) => secrets.hosts.get(member) ?? []);
+  return [...new Set(hosts.flatMap((host) => secrets.sentTo(host)))];
 }
 
 function contentOf(sends: readonly Send[]): string {

@@ -3,15 +3,17 @@ import { CHANGES } from "../file_sets/calls.ts";
 import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, everyoneIn, lastRunOf, type MemberHistory } from "../rollback/history.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
+import type { Routes } from "../rollback/routes.ts";
+import type { RollbackFacts } from "./rollback_facts.ts";
 
 /** The maximum number of hosts to ask about one pair of file sets. */
 const ASKED_MAX = 8;
 
-/** @returns the sorted names of the files that change on at least one host. */
+/** @returns the sorted names of the files that change on at least one host, without the secrets. */
 export async function changedFiles(
   leader: LeaderContext,
-  history: DeploymentHistory,
-  destinations: ReadonlyMap<string, VersionIdentity>,
+  { history, fleet }: RollbackFacts,
+  { destinations }: Routes,
 ): Promise<string[]> {
   const moves = new Map([...destinations].flatMap(([member, to]) => {
     const host = history.hosts.get(member)!;
@@ -19,7 +21,8 @@ export async function changedFiles(
     return host.takesFiles && from.files !== to.files ? [[`${from.files} ${to.files}`, { from, to }]] : [];
   }));
   const names = await Promise.all(moves.values().map(({ from, to }) => compare(leader, history, from, to)));
-  return [...new Set(names.flat())].sort();
+  const secrets = fleet.inquiry?.files;
+  return [...new Set(names.flat())].filter((file) => !secrets?.has(file)).sort();
 }
 
 /** Only a host with both sets can compare them file by file. Without one, every file counts if the sets differ. */
@@ -36,11 +39,9 @@ async function compare(
   const replies = await calls.askAll(asked.map(({ member }) => member), CHANGES, { name, id: to.files });
   const changed = [...replies.values()].flatMap(({ names }) => names);
   if (changed.length > 0) return changed;
-  const sets = await Promise.all(
-    [from, to].map(({ version, files: id }) =>
-      id === "" ? undefined : search.byId({ name, version, id }, usersOf(id)[0]?.member ?? self)
-    ),
-  );
+  const find = ({ version, files: id }: VersionIdentity) =>
+    id === "" ? undefined : search.byId({ name, version, id }, usersOf(id)[0]?.member ?? self);
+  const sets = await Promise.all([from, to].map(find));
   return sets[0]?.digest === sets[1]?.digest
     ? []
     : sets.flatMap((set) => set?.files ?? []).map((file) => file.name);

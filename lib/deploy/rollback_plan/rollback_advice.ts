@@ -22,7 +22,6 @@ import { decideRetention, leftOutBy } from "../rollback/retention.ts";
 import { type Routes, routesOf } from "../rollback/routes.ts";
 import { markReleasesAfter } from "../rollback/scope.ts";
 import { changedFiles } from "./changed_files.ts";
-import { hasWholeSet } from "../file_choice/file_plan.ts";
 import { payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { fleetStateOf, type RollbackFacts } from "./rollback_facts.ts";
@@ -124,17 +123,15 @@ export class RollbackAdvice {
     const routes = routesOf(history, mark);
     checkRoutes(history, mark, routes, false);
     const retention = decideRetention(history, routes, fleetStateOf(this.#facts, routes.main, false));
-    return leftOutBy(history, routes, retention).length === 0 &&
-        isKnownToWork(history, routes)
-      ? routes
-      : undefined;
+    const isSafe = leftOutBy(history, routes, retention).length === 0 && isKnownToWork(history, routes);
+    return isSafe ? routes : undefined;
   }
 
   async #commandText({ word, routes }: Suggestion): Promise<string> {
     const { name, alsoNodes } = this.#settings;
     // The hosts' tags may have changed since the command selected them.
     const selection = alsoNodes ? { filterNodes: alsoNodes, filterTags: {} } : this.#settings;
-    const { fleet, history } = this.#facts;
+    const { fleet } = this.#facts;
     const version = quoted({ version: word, files: "" });
     // Without a `secrets` key, only the ID restores several files. Otherwise, an ID must not also restore the secrets.
     const isWhole = (await unlistedChanges(this.#leader, this.#facts, routes)).length > 1;
@@ -142,22 +139,12 @@ export class RollbackAdvice {
     const hasSecrets = this.#leader.files.secrets.log.has(name);
     const needsId = isWhole || isSigned && hasSecrets;
     const flags = !needsId && hasSecrets && word !== routes.main.version ? ["-keep-files"] : [];
-    const command = rollbackToCommand(
-      name,
-      selection,
-      needsId ? `${routes.main.version}@${routes.main.files}` : word,
-      flags,
-    );
-    const secrets = fleet.inquiry?.files;
-    const changed = (await changedFiles(this.#leader, history, routes.destinations)).filter((file) =>
-      !secrets?.has(file)
-    );
-    const effect = changed.length === 0
-      ? ""
-      : `Restoring ${version} would change these files: ${changed.join(", ")}. `;
-    return `${effect}To go to ${version}${
-      needsId && hasSecrets ? " with the secrets that it last had" : ""
-    }, run: ${command}`;
+    const operand = needsId ? `${routes.main.version}@${routes.main.files}` : word;
+    const command = rollbackToCommand(name, selection, operand, flags);
+    const changed = (await changedFiles(this.#leader, this.#facts, routes)).join(", ");
+    const effect = changed && `Restoring ${version} would change these files: ${changed}. `;
+    const secrets = needsId && hasSecrets ? " with the secrets that it last had" : "";
+    return `${effect}To go to ${version}${secrets}, run: ${command}`;
   }
 
   async #lostFilesTexts(versions: readonly VersionIdentity[]): Promise<string[]> {
@@ -173,7 +160,7 @@ export class RollbackAdvice {
     if (version.files === "") return true;
     const key = identityKey(version);
     const search = this.#searches.get(key) ??
-      hasWholeSet(this.#leader.files.search, this.#settings.name, version);
+      this.#leader.files.search.hasWhole(this.#settings.name, version);
     this.#searches.set(key, search);
     return await search;
   }

@@ -60,13 +60,9 @@ export async function planRollback(
   const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
   const running = new Set([...destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
-  const secretNames = fleet.inquiry?.files;
-  const ofVersions = (await changedFiles(leader, history, routes.destinations)).filter((file) =>
-    !secretNames?.has(file)
-  );
-  const changed = [
-    ...new Set([...ofVersions, ...[...destinations.keys()].flatMap((name) => secrets.get(name) ?? [])]),
-  ].sort();
+  const ofVersions = await changedFiles(leader, facts, routes);
+  const ofSecrets = [...destinations.keys()].flatMap((name) => secrets.get(name) ?? []);
+  const changed = [...new Set([...ofVersions, ...ofSecrets])].sort();
   const broken = brokenByRollback(history, mark, routes);
   const isDone = running.size === 0 && !retains && !isAutomatic && !undoesRotation;
   const advice = isDone && await new RollbackAdvice(leader, settings, facts).afterAutoRollback(mark);

@@ -39,18 +39,18 @@ export function changedSecrets(
 /** The files that a rollback changes in a version with several, if they may be secrets which no handler lists. */
 export async function unlistedChanges(
   leader: LeaderContext,
-  { fleet: { inquiry }, history }: RollbackFacts,
-  { main: { version, files: id }, destinations }: Routes,
+  facts: RollbackFacts,
+  routes: Routes,
 ): Promise<string[]> {
-  const hasNoKey = inquiry !== undefined && !inquiry.hosts.some(({ listed }) => listed);
-  const set = hasNoKey && id
-    ? await leader.files.search.byId({ name: history.name, version, id }, "")
-    : undefined;
-  const all = set?.files.map(({ name }) => name).filter((file) =>
-    file !== SIGNATURE_FILE && !inquiry!.files.has(file)
-  );
-  const changed = all && all.length > 1 ? await changedFiles(leader, history, destinations) : [];
-  return changed.filter((file) => all!.includes(file));
+  const { inquiry } = facts.fleet;
+  const { version, files: id } = routes.main;
+  if (inquiry === undefined || inquiry.hosts.some(({ listed }) => listed) || id === "") return [];
+  const set = await leader.files.search.byId({ name: facts.history.name, version, id }, "");
+  const names = set?.files.map(({ name }) => name) ?? [];
+  const all = names.filter((file) => file !== SIGNATURE_FILE && !inquiry.files.has(file));
+  return all.length > 1
+    ? (await changedFiles(leader, facts, routes)).filter((file) => all.includes(file))
+    : [];
 }
 
 /**
@@ -69,10 +69,9 @@ export async function checkKeptSecrets(
     rollbackToCommand(name, settings, `${version}@${files}`);
   const changed = await unlistedChanges(leader, facts, routes);
   if (changed.length > (keepFiles ? 0 : 1)) {
+    const version = quoted({ ...routes.main, files: "" });
     throw new Error(
-      `Going back to ${quoted({ ...routes.main, files: "" })} would change ${
-        listNames(changed)
-      }, which may be a secret. ` +
+      `Going back to ${version} would change ${listNames(changed)}, which may be a secret. ` +
         `${UNLISTED_ADVICE}. Or, to restore all its files, run: ${byId(routes.main)}`,
     );
   }
@@ -84,12 +83,12 @@ export async function checkKeptSecrets(
     const files = signedWith ? differingSecrets(signedWith, secrets.chooseForRollback(host)) : [];
     if (files.length === 0) continue;
     const flags = ["-keep-files", ...selectionFlags(settings), ...fileFlags([SIGNATURE_FILE])];
+    const command = rolloutCommandOrPattern(flags, name, versionIn(settings));
     throw new Error(
       `${quoted({ ...to, files: "" })} was signed with another ${listNames(files)} than ${member} has now. ` +
-        `To keep the present one, sign both, and run \`${
-          rolloutCommandOrPattern(flags, name, versionIn(settings))
-        }\`. ` +
-        `To restore the old one too, run: ${byId(to)}`,
+        `To keep the present one, sign both, and run \`${command}\`. To restore the old one too, run: ${
+          byId(to)
+        }`,
     );
   }
 }

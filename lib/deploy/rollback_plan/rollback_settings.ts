@@ -6,7 +6,6 @@ import { errorText } from "../../base/error_text.ts";
 import { listNames } from "../../base/human_text.ts";
 import { mergeSends } from "../model/sends.ts";
 import { lastRotation, sendsOfReleases, sendsSince } from "../rollback/undone_sends.ts";
-import { selectorOf } from "../secrets/selector.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import {
   isRotation,
@@ -82,9 +81,8 @@ async function stopOthers(
 ): Promise<{ facts: RollbackFacts; hasStopped: boolean }> {
   const before = await askForRollback(leader, settings);
   const { selected } = before.history;
-  const stamps = before.fleet.facts.values().flatMap((
-    { lastStamp = 0, releaseStamp = 0 },
-  ) => [lastStamp, releaseStamp]);
+  const told = before.fleet.facts.values();
+  const stamps = told.flatMap(({ lastStamp = 0, releaseStamp = 0 }) => [lastStamp, releaseStamp]);
   const stopped = await stop(selected && [...selected], stamps.reduce((a, b) => Math.max(a, b), 0));
   const starting = everyoneIn(before.history).flatMap(({ member, isStarting }) => isStarting ? member : []);
   if (stopped === undefined || !stopped.hasStopped && starting.length === 0) {
@@ -175,11 +173,7 @@ async function rollbackSettings(
     ? sendsSince(history, secrets, mark.to)
     : sendsOfReleases(history, secrets, mark);
   if (sends.length === 0) return back;
-  const to = await selectorOf(
-    settings,
-    members.selected.map((each) => inquiry!.tagged(each)),
-    leader.cluster.clock,
-  );
+  const to = await inquiry!.selectorFor(settings, members.selected);
   const undone = sends.map((send) => mergeSends(send, { ...send, undone: [to] }));
   return { ...back, ...undoesRotation && { undoesRotation }, secrets: { sends: undone, uploaded: [] } };
 }

@@ -186,17 +186,14 @@ export class Secrets {
   /** The secrets that some hosts were sent, and that were not taken from all of those hosts again. */
   #findNeeded(): Set<string> {
     const drops = this.sends.filter(({ key, isOk }) => key === DROPPED && isOk);
-    const isOver = (send: Send) =>
-      [
-        ...send.undone,
-        ...drops.filter((drop) => drop.file === send.file && byRank(drop, send) > 0).map(({ to }) => to),
-      ]
-        .some((to) => isForAll(to) || selectorKey(to) === selectorKey(send.to));
-    return new Set(
-      this.files().filter((file) =>
-        this.sends.some((send) => send.file === file && send.key !== DROPPED && !isOver(send))
-      ),
-    );
+    const isOver = (send: Send) => {
+      const laterDrops = drops.filter((drop) => drop.file === send.file && byRank(drop, send) > 0);
+      const takenFrom = [...send.undone, ...laterDrops.map(({ to }) => to)];
+      return takenFrom.some((to) => isForAll(to) || selectorKey(to) === selectorKey(send.to));
+    };
+    const isNeeded = (file: string) =>
+      this.sends.some((send) => send.file === file && send.key !== DROPPED && !isOver(send));
+    return new Set(this.files().filter(isNeeded));
   }
 }
 

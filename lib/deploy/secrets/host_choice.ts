@@ -38,11 +38,8 @@ export async function chooseSecrets(
     // Ask this host last, because the others may know of a secret that it has stored as a part of its version.
     await inquiry.ask([self]);
     const secrets = await inquiry.secrets(command);
-    const choice = decide(
-      secrets,
-      secrets.hosts.get(self) ?? { name: self, groups: new Set(), runs: [], copies: [] },
-      inquiry,
-    );
+    const host = secrets.hosts.get(self) ?? { name: self, groups: new Set(), runs: [], copies: [] };
+    const choice = decide(secrets, host, inquiry);
     const isInformed = command !== undefined ||
       inquiry.hosts.filter(({ runs }) => runs.length > 0).length >= WITNESSES;
     const isComplete = choice.awaited.length === 0 && !choice.isLastResort;

@@ -8,6 +8,7 @@ import { hasExtension } from "../../serf/extension.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { isValidSet } from "../../transfer/file_set.ts";
+import type { Selection } from "../model/advised_command.ts";
 import {
   byRank,
   type CommandSecrets,
@@ -20,6 +21,7 @@ import { selectByTags, type Tagged } from "../model/tag_filters.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { type HostSecrets, LIST_SENDS, RECORD_SENDS, SENDS_BYTES_MAX, type SendsReply } from "./calls.ts";
 import { type Recipient, Secrets } from "./choice.ts";
+import { selectorOf } from "./selector.ts";
 import type { SendLog } from "./send_log.ts";
 
 /** Every member hears of every send, unless it is away. So a few of them can speak for a host that cannot. */
@@ -100,11 +102,8 @@ export class Inquiry {
     const recipients = this.#recipients();
     const selectors = [...sends, ...command?.sends ?? []].flatMap(({ to, undone }) => [to, ...undone]);
     const groups = new Map(recipients.map(({ name }) => [name, new Set<string>()]));
-    for (
-      const filters of new Set(
-        [planned, ...selectors].flatMap(({ tags }) => tags ? JSON.stringify(tags) : []),
-      )
-    ) {
+    const filterSets = [planned, ...selectors].flatMap(({ tags }) => tags ? JSON.stringify(tags) : []);
+    for (const filters of new Set(filterSets)) {
       const tags = new Map<string, string>(Object.entries(JSON.parse(filters)));
       const selected = await selectByTags(recipients, tags, this.#cluster.clock);
       for (const { name } of selected) groups.get(name)!.add(filters);
@@ -118,8 +117,13 @@ export class Inquiry {
     return new Secrets(sends, hosts, command);
   }
 
+  /** See {@linkcode selectorOf}. */
+  selectorFor(selection: Selection, selected: readonly MemberRecord[]): Promise<Selector> {
+    return selectorOf(selection, selected.map((member) => this.#tagged(member)), this.#cluster.clock);
+  }
+
   /** The tags by which a send selects a member. */
-  tagged({ name, tags, copies = [] }: MemberRecord): Tagged {
+  #tagged({ name, tags, copies = [] }: MemberRecord): Tagged {
     const told = this.answers.get(name)?.host?.tags;
     const checked = tagsOf(copies.map((copy) => ({ ...copy, state: "passing" as const })));
     return { name, tags: new Map(told ? Object.entries(told) : [...tags, ...checked]) };
@@ -128,7 +132,7 @@ export class Inquiry {
   #recipients(): (Tagged & { readonly host: HostSecrets | undefined })[] {
     return this.#cluster.roster.members().flatMap((member) => {
       const { state, host } = this.answers.get(member.name) ?? {};
-      return host || !state && hasExtension(member) ? { ...this.tagged(member), host } : [];
+      return host || !state && hasExtension(member) ? { ...this.#tagged(member), host } : [];
     });
   }
 
