@@ -39,10 +39,8 @@ export function checkPromotion(command: Command, secrets: Secrets): void {
     const send = secrets.sends.findLast((each) => each.file === file && each.cameWith === version)!;
     const [change, flag] = send.key === DROPPED ? ["removal of", "-drop"] : ["new", "-file"];
     throw new Error(
-      `${versionText(settings)} came with a ${change} ${file}, which was not sent to ${
-        listNames(lacking)
-      }. ` +
-        `To send it there too, add ${flag}=${file}. ` +
+      `${versionText(settings)} came with a ${change} ${file}, which was not sent to ` +
+        `${listNames(lacking)}. To send it there too, add ${flag}=${file}. ` +
         `To promote only the version, run: ${commandWith(command, { keepFiles: true })}`,
     );
   }

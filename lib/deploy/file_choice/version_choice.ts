@@ -212,9 +212,8 @@ export class VersionChoice {
     const newest = running[0]!;
     const problem = `Hosts run several builds of ${versionText(settings)}: ${groupsText(running)}`;
     const refusal = (advice: string, changes: Partial<Settings>) =>
-      `${problem}. Send the one that you mean with -file, or ${advice}: ${
-        commandWith(this.#command, changes)
-      }`;
+      `${problem}. Send the one that you mean with -file, or ${advice}: ` +
+      commandWith(this.#command, changes);
     if (lacking.length > 0) {
       const members = [...this.#runnersOf(builds[0]!).slice(0, 1), ...lacking];
       return refusal(`give ${quoted(newest)} to the hosts that have none`, onlyOn(settings, members));

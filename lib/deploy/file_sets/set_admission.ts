@@ -119,11 +119,10 @@ async function findSet(local: AdmissionHost, request: RunRequest): Promise<Found
   const [build, other] = buildsOf(known, own ? [setOf(own)?.id ?? ""] : [], local.retained);
   if (other !== undefined) {
     const flags = selectionFlags({ filterNodes: [local.cluster.self], filterTags: {} });
+    const command = rolloutCommandOrPattern(flags, name, versionIn(request));
     throw new RefusedFiles(
       `other hosts run several builds of ${versionText({ version })}. ` +
-        `To choose one, add its files with -file to \`${
-          rolloutCommandOrPattern(flags, name, versionIn(request))
-        }\``,
+        `To choose one, add its files with -file to \`${command}\``,
     );
   }
   const set = build?.set ?? match;

@@ -348,7 +348,8 @@ export class Rollout {
    * it takes over the leases instead.
    */
   async #end(): Promise<void> {
-    const { cluster: { roster, clock }, retained } = this.#leader;
+    const { cluster, retained } = this.#leader;
+    const { roster, clock } = cluster;
     const { lease, batchLease } = this.#leases;
     const { event, deadline, isFailure, mustRollBack } = this.#controller;
     const state = this.#state;
@@ -365,9 +366,7 @@ export class Rollout {
     if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#leader, undefined);
 
     const hasChangedTags = state.outcome.hasFailure &&
-      await hasLostTargets(this.#leader.cluster, this.#fleet, state.settings, state.plan.targets).catch(() =>
-        false
-      );
+      await hasLostTargets(cluster, this.#fleet, state.settings, state.plan.targets).catch(() => false);
     const canPassFailure = isFailure && state.plan.wayBack && canPassFailedHost(state.collectEvidence());
     deadline.reset();
     this.#files.end();

@@ -53,10 +53,8 @@ export class RolloutSetSender {
   async chooseAgain(recorder: ReleaseRecorder): Promise<boolean> {
     if (this.choice === undefined) return false;
     const before = this.#chosen;
-    const turn = () => ({
-      requested: recorder.request!.revision.stamp,
-      stamp: recorder.nextRevision().stamp,
-    });
+    const requested = recorder.request!.revision.stamp;
+    const turn = () => ({ requested, stamp: recorder.nextRevision().stamp });
     this.#state.settings = await this.choice.atTurn(this.#fleet, turn);
     return (this.#chosen = this.#summary()) !== before;
   }

@@ -45,14 +45,8 @@ export type LeaseOwner = Pick<Lease, "ownerId" | "name" | "version" | "files" | 
 
 /** A lease that has no claims yet. Only a rollout's lease names the files. */
 export function newLease(kind: LeaseId["kind"], { files, ...owner }: LeaseOwner): Lease {
-  return {
-    kind,
-    ...owner,
-    ...kind === "rollout" && files && { files },
-    claims: [],
-    restarting: [],
-    awayMs: 0,
-  };
+  const lease = { kind, ...owner, claims: [], restarting: [], awayMs: 0 };
+  return kind === "rollout" && files ? { ...lease, files } : lease;
 }
 
 /** Numbers the messages about one owner's leases. */

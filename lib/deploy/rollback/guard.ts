@@ -146,10 +146,8 @@ function whyHostsKeepIt(
     return run?.intent === "rollback" && isCompatible(identityOf(run), last);
   });
   if (routes.destinations.size > 0 || keeping.length === 0) return undefined;
-  const version = quoted(last);
-  return `${
-    listNames(keeping)
-  } got ${version} from another rollback, so you must name the version to restore`;
+  const problem = `${listNames(keeping)} got ${quoted(last)} from another rollback`;
+  return `${problem}, so you must name the version to restore`;
 }
 
 /** If no host has the last release, the user probably meant to roll back the version that is running instead. */

@@ -140,7 +140,8 @@ async function describeRoutes(
     version !== main.version || files !== main.files && history.hosts.get(member)!.takesFiles
   );
   const others = await Promise.all(Array.from(groupByVersion(differing), async (group) => {
-    return { ...group, payload: await payloadOf(leader, history, group), label: labelOf(group, known) };
+    const payload = await payloadOf(leader, history, group);
+    return { ...group, payload, label: labelOf(group, known) };
   }));
   return {
     from: mark.versions.toReversed().map(originOf),

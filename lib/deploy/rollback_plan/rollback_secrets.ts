@@ -48,9 +48,8 @@ export async function unlistedChanges(
   const set = await leader.files.search.byId({ name: facts.history.name, version, id }, "");
   const names = set?.files.map(({ name }) => name) ?? [];
   const all = names.filter((file) => file !== SIGNATURE_FILE && !inquiry.files.has(file));
-  return all.length > 1
-    ? (await changedFiles(leader, facts, routes)).filter((file) => all.includes(file))
-    : [];
+  const changed = all.length > 1 ? await changedFiles(leader, facts, routes) : [];
+  return changed.filter((file) => all.includes(file));
 }
 
 /**
@@ -86,9 +85,8 @@ export async function checkKeptSecrets(
     const command = rolloutCommandOrPattern(flags, name, versionIn(settings));
     throw new Error(
       `${quoted({ ...to, files: "" })} was signed with another ${listNames(files)} than ${member} has now. ` +
-        `To keep the present one, sign both, and run \`${command}\`. To restore the old one too, run: ${
-          byId(to)
-        }`,
+        `To keep the present one, sign both, and run \`${command}\`. ` +
+        `To restore the old one too, run: ${byId(to)}`,
     );
   }
 }

@@ -56,8 +56,8 @@ export class SendLog {
     for (const told of sends) {
       const known = this.#byName.get(name)?.get(told.id);
       const send = mergeSends(known ?? told, told);
-      const isNews = known ? JSON.stringify(known) !== JSON.stringify(send) : this.#length <= 2 * LENGTH_MAX;
-      if (!isNews || !isValidSend(send)) continue;
+      const isAdded = known ? JSON.stringify(known) !== JSON.stringify(send) : this.#length <= 2 * LENGTH_MAX;
+      if (!isAdded || !isValidSend(send)) continue;
       if (!before.has(send.id)) before.set(send.id, known);
       this.#put(name, send.id, send);
     }
