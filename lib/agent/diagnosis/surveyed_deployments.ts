@@ -3,7 +3,7 @@ import type { SurveyedDeployment } from "../../doctor/causes/surveyed.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { Deployed } from "../../deploy/model/inventory.ts";
 import { identityOf, isCompatible } from "../../deploy/model/version_identity.ts";
-import { type DefaultFiles, installsSameFiles } from "../../deploy/status/default_files.ts";
+import { type DefaultFiles, installsSameFiles } from "./default_files.ts";
 
 export function surveyedDeployments(
   { deployments, rollouts }: Deployed,

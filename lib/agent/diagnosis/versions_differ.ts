@@ -7,7 +7,7 @@ import { durationText, listNames } from "../../base/human_text.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { Deployed, Deployment, RunGroup } from "../../deploy/model/inventory.ts";
 import { identityOf, isCompatible } from "../../deploy/model/version_identity.ts";
-import { type DefaultFiles, installsSameFiles } from "../../deploy/status/default_files.ts";
+import { type DefaultFiles, installsSameFiles } from "./default_files.ts";
 
 /** How long to wait before warning about a version mismatch that could be a deliberate canary deployment. */
 const CANARY_MS = 600_000;

@@ -5,9 +5,9 @@
  */
 import type { Clock } from "../../base/ports.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { buildsOf } from "../file_sets/set_policy.ts";
-import type { SetSearch } from "../file_sets/set_search.ts";
-import type { Deployment } from "../model/inventory.ts";
+import { buildsOf } from "../../deploy/file_sets/set_policy.ts";
+import type { SetSearch } from "../../deploy/file_sets/set_search.ts";
+import type { Deployment } from "../../deploy/model/inventory.ts";
 
 /** Timeout for the lookups. They follow a survey of up to 5 s, and a diagnosis must finish within 9 s. */
 const LIMIT_MS = 2_000;
