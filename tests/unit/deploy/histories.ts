@@ -40,6 +40,7 @@ function member(text: string, more = {}) {
       isTarget: true,
       ...release,
     })),
+    outcomes: [],
     heard: [],
     running: [],
     hasRetained: true,
@@ -62,7 +63,7 @@ export function historyOf(
     value,
     selected,
     hasOtherTargets,
-    outcomes,
+    outcomes = [],
     ...more
   },
 ) {

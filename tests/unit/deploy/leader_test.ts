@@ -43,10 +43,9 @@ async function clusterOf(text, run = {}) {
     state: "alive",
     member: (name) => members.get(name),
     members: () => [...members.values()],
-    localMember: () => ({ name: "leader" }),
   };
   const ask = (name, call) => Promise.resolve(call === PLAN ? members.get(name).facts : run);
-  const cluster = { clock, roster, calls: { ask } };
+  const cluster = { self: "leader", clock, roster, calls: { ask } };
   const fleet = new Fleet(cluster, { name: "deploy", version: "v2" });
   for (const name of members.keys()) await fleet.ask(name);
   return { cluster, fleet, set, pass: (ms) => pass({ simClock: clock }, ms) };
