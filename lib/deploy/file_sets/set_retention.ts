@@ -10,6 +10,7 @@ import type { KeptSets } from "../../transfer/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../../retained/retained_values.ts";
+import { SAVED_PREFIX } from "../secrets/local_secrets.ts";
 import { isEmptySet } from "./empty_set.ts";
 import { keptSets, requiredSets, type SetUse, usesOf } from "./set_policy.ts";
 
@@ -65,8 +66,10 @@ export class SetRetention {
       spare.push(...versions.map(({ digest }) => uses.findLast(({ set }) => set.digest === digest)!));
       spareSecrets.push(...secrets.spare);
     }
-    for (const key of extras.keys(PREFIX)) {
-      if (!names.has(key.slice(PREFIX.length))) extras.set(key, undefined);
+    for (const prefix of [PREFIX, SAVED_PREFIX]) {
+      for (const key of extras.keys(prefix)) {
+        if (!names.has(key.slice(prefix.length))) extras.set(key, undefined);
+      }
     }
     const stored = (sets: readonly FileSet[]) => sets.filter((set) => !isEmptySet(set));
     const oldest = spare.sort((a, b) => a.stamp - b.stamp).map(({ set }) => set);

@@ -39,7 +39,7 @@ import { SendLog } from "./send_log.ts";
 /** With the sends, the runs and the copies must fit in one reply. */
 const LIST_BYTES_MAX = 10_000;
 const FILE_NAMES_MAX = 64;
-const SAVED_PREFIX = "secrets of ";
+export const SAVED_PREFIX = "secrets of ";
 const SAVED = listOf(SECRET_USE);
 /** How many combinations of secrets a host keeps, including the present one. */
 const ROTATIONS_KEPT = 4;
