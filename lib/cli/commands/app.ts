@@ -171,7 +171,8 @@ export default defineCommand<Platform>({
     "'NAME=PORT/PATH'. If the process is meant to listen only on loopback, write 'NAME=127.0.0.1:PORT'.",
     "Once the hosts are prepared, deploy a version with " +
     "'serf rollout -retain -auto-rollback -file=app.tar.gz -file=.env shop v1'. " +
-    "The tar archive must contain the Procfile. The optional '.env' file sets environment variables.",
+    "The tar archive must contain the Procfile. The optional '.env' file sets environment variables. " +
+    "Each host keeps it until you send another, so later rollouts need only the archive.",
     "'serf app status' shows the version on each host, and the health of each process. Add a name to see " +
     "only that application.",
     "'serf app restart shop' restarts the running version, one host at a time. It has the same exit codes " +
@@ -183,8 +184,8 @@ export default defineCommand<Platform>({
     "flags must come before the application name. The command gets its own /tmp, which is deleted when " +
     "the command exits. To keep a file, write it to standard output or to /var/lib/serf-apps/shop/data.",
     "'serf app env shop' prints the '.env' file of the version that is running on this host. " +
-    "'serf app env shop KEY=VALUE' changes a variable on all hosts, by rolling out the running version with " +
-    "the edited file. 'KEY=-' reads the value from standard input. Both forms require root.",
+    "'serf app env shop KEY=VALUE' changes a variable on all hosts that share this file, by rolling out the " +
+    "running version with the edited file. 'KEY=-' reads the value from standard input. Both forms require root.",
     "'serf app persist shop storage' moves a file or directory from the running version to the data directory, " +
     "and links it into every version on this host. It requires root, and restarts the processes.",
     "'serf app remove shop' stops the application on this host, but keeps its data.",

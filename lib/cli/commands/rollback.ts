@@ -14,6 +14,8 @@ export default defineCommand(
       "Rolls back the last release that was deployed under the given event name. The rollback applies to " +
       "every host that began deploying the release. Each host returns to its last good version. To choose " +
       "the version yourself, pass its payload or the ID of its files as an argument.",
+      "Without a version, the rollback also undoes the secrets that the last rollout sent, such as '.env'. With a " +
+      "payload, the hosts keep their current secrets. With an ID, they get the secrets with which those files last succeeded.",
       "The command first stops any rollouts of that event on the affected hosts, and then works like 'serf " +
       "rollout'. Hosts that were already failing don't count toward -max-failures. The cluster may have " +
       "retained the bad version or the good one for new and returning hosts. In either case, it retains the " +

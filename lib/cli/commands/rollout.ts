@@ -26,10 +26,14 @@ export default defineCommand({
     "-min-healthy). The rollout begins with a single batch. Later batches wait until the new version has " +
     "proved healthy on at least one host (see -observe). Use 'serf rollback' to return to an earlier " +
     "version.",
+    "A file is a secret if it is named '.env', or if a handler lists it under 'secrets'. Each host keeps the most " +
+    "recent copy that you sent to it. All other files belong to the version. If you send none of those, the " +
+    "rollout reuses the ones that were sent with the payload before.",
     "The exit code is 1 if any target failed or never began deploying. It is 2 if all targets succeeded " +
-    "but some selected members could not take part. This happens when a member is down, doesn't answer, or " +
-    "runs HashiCorp's agent. It is also 2 if the rollout could not replace a retained version by default. If you press Ctrl-C, the command starts no more deployments and waits for " +
-    "those in progress.",
+    "but some selected members could not take part. This happens when a member is down, doesn't answer, is " +
+    "waiting for a secret, or runs HashiCorp's agent. It is also 2 if the rollout could not replace a retained " +
+    "version by default. If you press Ctrl-C, the command starts no more deployments and waits for those in " +
+    "progress.",
   ],
   flags: [
     ...START_FLAGS,

@@ -33,8 +33,8 @@ export const DROP_FLAG: FlagSpec = {
     "drop",
     "list",
     "=NAME",
-    "Remove the file with this name from the targets. Without this flag, a rollout that lacks one of " +
-      "their files is refused. May be repeated.",
+    "Remove this file or secret from the targets. Without this flag, a rollout that lacks a file of " +
+      "their version is refused. May be repeated.",
   ),
   isNeverPayload: true,
 };
