@@ -3,7 +3,7 @@ import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
-import { deploy, failure, testHost, WEB } from "./app_hosts.ts";
+import { deploy, failure, pack, testHost, WEB } from "./app_hosts.ts";
 import { INSTALL } from "./service.ts";
 
 const ENV = "serf app env shop";
@@ -17,6 +17,7 @@ testHost(
   ignoredInput,
   outdatedCopy,
   brokenBuild,
+  staging,
   alteredCopy,
 );
 
@@ -103,8 +104,8 @@ async function ignoredInput(host: BootedDebian): Promise<void> {
 
 async function outdatedCopy(host: BootedDebian): Promise<void> {
   const notes = await host.run(`${ENV} PASSWORD=s3cret-new 2>&1 >/dev/null`);
-  match(notes, /other copies of \.env are now outdated.* -keep-files .*\n$/);
-  match(await deploy(host, "v2", WEB, "-keep-files"), /installed v2$/m);
+  match(notes, /other copies of \.env are now outdated.* Omit -file=\.env .*\n$/);
+  match(await deploy(host, "v2", WEB), /installed v2$/m);
   await host.run("systemctl disable shop-web");
   const output = await deploy(host, "v3", WEB, "-file=.env=prod.env");
   match(output, /installed v3\. web is disabled, .*\. Changed in \.env: PASSWORD$/m);
@@ -112,8 +113,19 @@ async function outdatedCopy(host: BootedDebian): Promise<void> {
 }
 
 async function brokenBuild(host: BootedDebian): Promise<void> {
-  await deploy(host, "v4", `${WEB}build: test -z "$BREAK"\n`, "-keep-files");
+  await deploy(host, "v4", `${WEB}build: test -z "$BREAK"\n`);
   match(await failure(host, `${ENV} BREAK=1 2>&1`), /\nDone: .*\nThe change failed and was undone\. .*\n$/);
+  equal(await host.run(ENV), "PASSWORD=s3cret-old\n");
+}
+
+async function staging(host: BootedDebian): Promise<void> {
+  const { text } = codeBlocks(await readDocument("docs/apps.md")).find(({ text }) =>
+    text.includes("staging")
+  );
+  await pack(host, { Procfile: WEB, health: "" });
+  await host.run(`set -e; cd /root; echo PASSWORD=staging >staging.env\n${text}`);
+  await host.run("serf app env shop-staging A=1");
+  equal(await host.run("serf app env shop-staging"), "PASSWORD=staging\nA='1'\n");
   equal(await host.run(ENV), "PASSWORD=s3cret-old\n");
 }
 

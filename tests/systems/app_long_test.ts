@@ -177,8 +177,7 @@ async function failedPreparations(lb: BootedDebian, web1: BootedDebian): Promise
     "systemctl show -P InvocationID shop-web shop-worker; journalctl -u serf | grep -c 'EventMemberUpdate: web1'";
   const before = await web1.run(state);
   await packVersion(lb, "v2");
-  match(await failure(lb, `${ROLLOUT} shop v2`), /lacks the file \.env, which web1 and web2 .* -keep-files/);
-  match(await failure(lb, `${ROLLOUT} -drop=.env shop v2`), /web1 +FAILED .*has no \.env, .* -keep-files/);
+  match(await failure(lb, `${ROLLOUT} -drop=.env shop v2`), /web1 +FAILED .*has no \.env, /);
   await packVersion(lb, "v2", { Procfile: PROCFILE.replace("python3 -m venv", "python3 -m vnev") });
   const build = await failure(lb, `${ROLLOUT} -file=.env shop v2`);
   match(
@@ -230,7 +229,7 @@ async function assets(lb: BootedDebian, reader: Reader): Promise<void> {
   await startLoad(lb, [1, 2, 3, 4].map(visit).join("\n"));
   await untilAnswered(lb, "v1 script");
   await packVersion(lb, "v4");
-  match(await lb.run(`${ROLLOUT} -file=.env shop v4`), /^Done: 3 ok\. Retained$/m);
+  match(await lb.run(`${ROLLOUT} shop v4`), /^Done: 3 ok\. Retained$/m);
   await untilAnswered(lb, "v4 script");
   deepEqual(await stopLoad(lb), ["v1 script", "v4 script"]);
 }

@@ -81,7 +81,7 @@ async function sign(site) {
   for (const host of webs) await copy("/root/signers", lb, host, "/etc/serf/signers");
   await reader.follow(await block("signing", "serf app add"));
   await signAs(lb, "v1", "# on your laptop");
-  await signAs(lb, "v1", "-keep-files -file=serf.sig");
+  await signAs(lb, "v1", "-retain -file=serf.sig");
   await pack(lb, { Procfile: PROCFILE, health: "", "index.html": "second" });
   await signAs(lb, "v2", "# on your laptop");
   await lb.run(`${ROLLOUT} -retain -keep-files -file=serf.sig shop v2 && serf app restart -node=web2 shop`);
