@@ -105,7 +105,7 @@ function testFleet(
 
 testFleet(
   "a new secret for a failed release keeps the code of that release",
-  { files: true },
+  { files: true, secrets: ["env"] },
   async (fleet, a) => {
     await fleet.type(`rollout -retain ${fleet.file("app", "1")} ${fleet.file("env", "e1")} deploy v1`);
     plant("fail", a);

@@ -20,7 +20,13 @@ testOurs(
           retry_join: [`${NETWORK}.2`],
           http_addr: `${NETWORK}.${number}:7380`,
           snapshot_path: `${directory}/${number}.snapshot`,
-          event_handlers: [{ command: HANDLER, events: ["user:deploy"], files: true, retained: true }],
+          event_handlers: [{
+            command: HANDLER,
+            events: ["user:deploy"],
+            files: true,
+            secrets: [],
+            retained: true,
+          }],
         });
       await Deno.mkdir(`${directory}/tmp`);
       await farm.configure(1, {

@@ -41,7 +41,7 @@ const REFUSED = [
   [`list app .env; sign key blog@serf; ${ROLL}`, /signed for another name.* shop@serf/],
   ["roll $all shop v2", /signed for another payload/],
   [`echo B=2 >>.env; ${ROLL}`, /\.env differs/],
-  ["roll -file=app -file=serf.sig shop v1", /\.env is listed in serf\.sig, but was not sent/],
+  ["roll -file=app -drop=.env -file=serf.sig shop v1", /\.env is listed in serf\.sig, but was not sent/],
   ["roll $all -file=more=app shop v1", /more is not listed/],
   ["roll $all -file=..hidden=app shop v1", /\.\.hidden is not listed/],
   ["roll -file=app=.env -file=.env=app -file=serf.sig shop v1", /\.env differs/],
