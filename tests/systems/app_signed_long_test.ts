@@ -126,6 +126,8 @@ async function rotate({ hosts }) {
 async function turnOff({ hosts }) {
   const [lb, ...webs] = hosts;
   for (const host of webs) await host.run(`${ADD} -signers=none && ! grep signers /etc/serf/app-shop.json`);
+  await lb.run(`${ROLLOUT} -keep-files -drop=serf.sig shop v5`);
+  await expectServed(hosts, "v5 two");
   await lb.run(`${ROLLOUT} -file=app.tar.gz -file=.env shop v5`);
   await expectServed(hosts, "v5 two");
 }

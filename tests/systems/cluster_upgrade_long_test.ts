@@ -39,12 +39,18 @@ testServices(
     deepEqual(await served(), ["v4 two", "v4 two"]);
     match(await lb.run("serf deployed -log=web1 shop"), /^Signed by release$/m);
 
+    // The steps for a downgrade in docs/upgrade.md.
+    await lb.run("serf retained -delete shop");
+    for (const host of hosts) await host.untilSucceeds("! serf retained shop");
     await replaceAgents(hosts, "serf rollback -observe=0 upgrade", OLDEST_SUPPORTED);
+    deepEqual(await served(), ["v4 two", "v4 two"]);
+    await deploy(lb, "v5", "two", "-retain");
+    await deploy(lb, "v6", "six", "-retain");
     await lb.run("serf rollback -observe=0 shop");
-    deepEqual(await served(), ["v2 two", "v2 two"]);
+    deepEqual(await served(), ["v5 two", "v5 two"]);
     match(await lb.run("serf deployed -log=web1 shop"), /^Signed by release$/m);
     const first = "build v1 release v1 one build v2 release v2 two";
-    const last = "build v4 release v4 two";
+    const last = "build v4 release v4 two build v5 release v5 two build v6 release v6 six";
     equal(await web1.run(`xargs <${ROOT}/data/runs`), `${first} ${last}\n`);
     equal(await web2.run(`xargs <${ROOT}/data/runs`), `${first} build v3 release v3 three ${last}\n`);
     for (const host of hosts) equal(await host.run("cat /var/lib/serf/motd"), "hello\n");

@@ -166,7 +166,7 @@ async function restoreAfterRollback(site) {
   await expectVersion(site, "v3", "third");
 }
 
-/** The backup has two sets of files for one payload, and cannot show that the newer one was rolled back. */
+/** The backup cannot show that its newer secret was rolled back, but the other members remember that. */
 async function restoreAfterSecretRollback(site) {
   const { lb } = site;
   await deployBlog(site, "b2", "wrong");
@@ -174,8 +174,7 @@ async function restoreAfterSecretRollback(site) {
   await lb.run("serf rollback -observe=0 blog");
   await replaceOnlyHost(site);
   await restoreRecords(site);
-  const [_newer, older] = (await lb.run("serf deployed -history blog")).match(/b2@\w+/g);
-  await chooseVersion(site, "rollback", older);
+  await chooseVersion(site, "rollout", "b2");
   await expectBlog(site, "b2", "two");
   await expectVersion(site, "v3", "third");
 }
