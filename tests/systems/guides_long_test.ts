@@ -161,7 +161,7 @@ async function restoreAfterRollback(site) {
   await lb.run("serf rollback -observe=0 blog");
   await replaceOnlyHost(site);
   await restoreRecords(site);
-  await chooseVersion(site, "rollout", "b2");
+  await chooseVersion(site, "b2");
   await expectBlog(site, "b2", "two");
   await expectVersion(site, "v3", "third");
 }
@@ -173,8 +173,7 @@ async function restoreAfterSecretRollback(site) {
   await backUpOnlyHost(site);
   await lb.run("serf rollback -observe=0 blog");
   await replaceOnlyHost(site);
-  await restoreRecords(site);
-  await chooseVersion(site, "rollout", "b2");
+  await restoreRecords(site, "serf doctor -format=json | grep secret-missing");
   await expectBlog(site, "b2", "two");
   await expectVersion(site, "v3", "third");
 }
@@ -214,8 +213,8 @@ async function replaceOnlyHost({ lb, webs: [host] }): Promise<void> {
   await runBlock(host, "backup", "var/lib/serf/snapshot.files", backup);
 }
 
-async function restoreRecords({ lb, webs: [host] }): Promise<void> {
-  await lb.untilSucceeds(AWAITS_FILES);
+async function restoreRecords({ lb, webs: [host] }, isReported = AWAITS_FILES): Promise<void> {
+  await lb.untilSucceeds(isReported);
   await lb.untilSucceeds("serf app status shop | grep -E 'web1 .* ok +web +passing'");
   await runBlock(
     host,
@@ -227,9 +226,9 @@ async function restoreRecords({ lb, webs: [host] }): Promise<void> {
 }
 
 /** Runs a command from the guide's table, after checking that the host did not guess a version. */
-async function chooseVersion({ lb, webs: [host] }, command: string, version: string): Promise<void> {
+async function chooseVersion({ lb, webs: [host] }, version: string): Promise<void> {
   await lb.untilSucceeds(AWAITS_FILES);
   await host.run("test ! -e /var/lib/serf-apps/blog/current");
-  const [line] = new RegExp(`serf ${command}.*(?= shop VERSION)`).exec(await readDocument("docs/backup.md"));
+  const [line] = /serf rollout.*(?= shop VERSION)/.exec(await readDocument("docs/backup.md"));
   match(await lb.run(`${line} blog ${version}`), /^Done: 1 ok\. Retained$/m);
 }
