@@ -161,19 +161,21 @@ async function restoreAfterRollback(site) {
   await lb.run("serf rollback -observe=0 blog");
   await replaceOnlyHost(site);
   await restoreRecords(site);
-  await chooseVersion(site, "b2");
+  await chooseVersion(site, "rollout", "b2");
   await expectBlog(site, "b2", "two");
   await expectVersion(site, "v3", "third");
 }
 
-/** The backup cannot show that its newer secret was rolled back, but the other members remember that. */
+/** The backup has two sets of files for one payload, and cannot show that the newer one was rolled back. */
 async function restoreAfterSecretRollback(site) {
   const { lb } = site;
   await deployBlog(site, "b2", "wrong");
   await backUpOnlyHost(site);
   await lb.run("serf rollback -observe=0 blog");
   await replaceOnlyHost(site);
-  await restoreRecords(site, "serf doctor -format=json | grep secret-missing");
+  await restoreRecords(site);
+  const [_newer, older] = (await lb.run("serf deployed -history blog")).match(/b2@\w+/g);
+  await chooseVersion(site, "rollback", older);
   await expectBlog(site, "b2", "two");
   await expectVersion(site, "v3", "third");
 }
@@ -213,8 +215,8 @@ async function replaceOnlyHost({ lb, webs: [host] }): Promise<void> {
   await runBlock(host, "backup", "var/lib/serf/snapshot.files", backup);
 }
 
-async function restoreRecords({ lb, webs: [host] }, isReported = AWAITS_FILES): Promise<void> {
-  await lb.untilSucceeds(isReported);
+async function restoreRecords({ lb, webs: [host] }): Promise<void> {
+  await lb.untilSucceeds(AWAITS_FILES);
   await lb.untilSucceeds("serf app status shop | grep -E 'web1 .* ok +web +passing'");
   await runBlock(
     host,
@@ -226,9 +228,9 @@ async function restoreRecords({ lb, webs: [host] }, isReported = AWAITS_FILES): 
 }
 
 /** Runs a command from the guide's table, after checking that the host did not guess a version. */
-async function chooseVersion({ lb, webs: [host] }, version: string): Promise<void> {
+async function chooseVersion({ lb, webs: [host] }, command: string, version: string): Promise<void> {
   await lb.untilSucceeds(AWAITS_FILES);
   await host.run("test ! -e /var/lib/serf-apps/blog/current");
-  const [line] = /serf rollout.*(?= shop VERSION)/.exec(await readDocument("docs/backup.md"));
+  const [line] = new RegExp(`serf ${command}.*(?= shop VERSION)`).exec(await readDocument("docs/backup.md"));
   match(await lb.run(`${line} blog ${version}`), /^Done: 1 ok\. Retained$/m);
 }
