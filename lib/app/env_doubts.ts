@@ -24,7 +24,6 @@ const SET_BY_BASH_AS_SH =
 
 /** The escapes that at least one common loader interprets, other than `\n` and `\r`. */
 const DISPUTED_IN_DOUBLE_QUOTES = /\\(?:[\\$`'abftv]|$)/;
-const BRACED_NAME = /\$\{[A-Za-z_]\w*(?:\}|:?[-+?=])/;
 const BARE_NAME = /\$([A-Za-z_]\w*)/g;
 /** The last line of padded base64. The unused bits of its last digit are zero, which rules out most names. */
 const BASE64_END = /^(?:[\w+/-]{4})*(?:[\w+/-][AQgw]==|[\w+/-]{2}[AEIMQUYcgkosw048]=)$/;
@@ -143,9 +142,9 @@ function doubtAboutValue(
   if (opening >= 0 && value.includes(")", opening) || value.split("`").length > 2) return command;
   const expanded = new Set(references);
   const rest = value.replace(REFERENCE, (reference, name) => expanded.has(name) ? " " : reference);
-  if (BRACED_NAME.test(rest)) {
+  if (rest.includes("${")) {
     return [
-      "${NAME} is expanded only for DATA_DIR and for variables set above, except PORT",
+      "only a plain ${NAME} is expanded, for DATA_DIR and variables set above, except PORT",
       `Write out the value, or ${literally} to keep the text`,
     ];
   }

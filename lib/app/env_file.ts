@@ -2,6 +2,7 @@
  * Parses the environment variables in a `.env` file, using the dotenv package. Entries are validated first, because
  * dotenv silently skips malformed lines and truncates values at `#`.
  */
+import { Buffer } from "node:buffer";
 import { parse } from "npm:dotenv@18.0.10";
 import { ENV_FILE } from "../app_contract/file_names.ts";
 import { decodeSavedText, lineError, TEXT_BYTES_MAX } from "./saved_text.ts";
@@ -21,7 +22,9 @@ export const REFERENCE = /(?<![\\$])\$\{([A-Za-z_]\w*)\}/g;
 export const LITERAL_COMMENT = " # serf: literal";
 export const LITERAL_MARK = /^[ \t]*#[ \t]*serf: literal\b/;
 /** References can double a value's length on every line. */
-const EXPANDED_LENGTH_MAX = 8 * TEXT_BYTES_MAX;
+const EXPANDED_BYTES_MAX = 8 * TEXT_BYTES_MAX;
+/** Linux starts no program that has a longer `NAME=VALUE`. See `MAX_ARG_STRLEN` in execve(2), which includes a NUL. */
+const VARIABLE_BYTES_MAX = 128 * 1024 - 1;
 
 export interface Entry {
   readonly name: string;
@@ -46,17 +49,28 @@ export function isVariableName(text: string): boolean {
 export function parseEnvFile(bytes: Uint8Array, dataDirectory: string): Map<string, string> {
   const text = decodeSavedText(ENV_FILE, bytes);
   const variables = new Map<string, string>();
-  let addedLength = 0;
-  for (const { name, value, references, index } of entriesOf(text)) {
+  const entries = entriesOf(text);
+  let addedBytes = 0;
+  for (const { name, value, references, index } of entries) {
     const known = new Set(references);
     const expand = (reference: string, other: string) => {
       if (!known.has(other)) return reference;
       const replacement = variables.get(other) ?? dataDirectory;
-      addedLength += replacement.length;
-      if (addedLength <= EXPANDED_LENGTH_MAX) return replacement;
+      addedBytes += Buffer.byteLength(replacement);
+      if (addedBytes <= EXPANDED_BYTES_MAX) return replacement;
       throw lineError(ENV_FILE, text, index, "the expanded values are too long. Use fewer references");
     };
     variables.set(name, value.replace(REFERENCE, expand));
+  }
+  for (const [name, value] of variables) {
+    if (Buffer.byteLength(`${name}=${value}`) <= VARIABLE_BYTES_MAX) continue;
+    const { index } = entries.findLast((entry) => entry.name === name)!;
+    throw lineError(
+      ENV_FILE,
+      text,
+      index,
+      "the expanded variable exceeds Linux's limit of 128 KiB. Shorten it, or split it into several",
+    );
   }
   return variables;
 }

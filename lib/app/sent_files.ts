@@ -61,8 +61,11 @@ function archiveAmong(names: readonly string[]): string {
     throw new AppError(`${other} is not a tar archive. Create one with: tar -czf app.tar.gz -C DIRECTORY .`);
   }
   if (other !== undefined) {
+    const advice = /env/i.test(other)
+      ? "To rename a file, use -file=.env=PATH"
+      : "Its secrets belong in .env. If this is the archive, use -file=app.tar.gz=PATH";
     throw new AppError(
-      `Unexpected file ${other}: an application accepts only a tar archive and .env. To rename a file, use -file=.env=PATH or -file=app.tar.gz=PATH`,
+      `Unexpected file ${other}: an application accepts only a tar archive and .env. ${advice}`,
     );
   }
   if (archives.length === 0) {

@@ -220,6 +220,7 @@ testHost("a version is refused unless it consists of one tar archive and an opti
     ["touch .env", /has no archive\. Add -file=app\.tar\.gz, or -keep-files/],
     ["touch a.tgz b.tar.xz", /several archives: a\.tgz, b\.tar\.xz\. .* With -keep-files, give it the name/],
     ["touch app.zip", /app\.zip is not a tar archive\. Create one with: tar /],
+    ["touch a.tar master.key", /Unexpected file master\.key: (?!.*rename).* secrets belong in \.env\./],
     ["touch a.tar prod.env", /Unexpected file prod\.env: .* To rename a file, use -file=\.env=PATH/],
     ["touch a.tar; truncate -s 129K .env", /\.env is longer than 128 KiB/],
   ];

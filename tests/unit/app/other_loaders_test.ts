@@ -25,10 +25,12 @@ const MISREAD = [
   ["\nS=`hunter rand -hex 32`", /commands are not run/],
   ['\nS="`hunter`"', /commands are not run/],
   ["\nS=`hunter -e \"require('crypto')\"`", /commands are not run.* # serf: literal/],
-  ["\nP=${hunter}", /\$\{NAME\} is expanded only .* or use single quotes/],
-  ["\nP=${hunter}\nhunter=1", /\$\{NAME\} is expanded only/],
-  ["hunter=1\nP=${hunter:-x}", /\$\{NAME\} is expanded only/],
-  ["hunter=1\nP=$${hunter}", /\$\{NAME\} is expanded only/],
+  ["\nP=${hunter}", /only a plain \$\{NAME\} is expanded.* or use single quotes/],
+  ["\nP=${hunter}\nhunter=1", /only a plain \$\{NAME\} is expanded/],
+  ["hunter=1\nP=${hunter:-x}", /only a plain \$\{NAME\} is expanded/],
+  ["hunter=1\nP=$${hunter}", /only a plain \$\{NAME\} is expanded/],
+  ...["${hunter%/}", "${hunter:0:7}", '"${#hunter}"', "${hunter^^}", "${1}", "${hunter}${", "${hunter"]
+    .map((value) => [`hunter=1\nP=${value}`, /only a plain \$\{NAME\} is expanded/]),
   ["PORT=3000\nURL=hunter:${PORT}", /except PORT/],
   ["hunter=1\nP=$hunter", /\$NAME is not expanded/],
   ["\nPATH=hunter:$PATH", /\$NAME is not expanded/],
@@ -57,7 +59,7 @@ Deno.test("passwords, empty variables and literal values stay valid", () => {
       `A=${FIRST_LINE}\nVERSION=\nB=${FIRST_LINE}\nAPI=''\nC=${FIRST_LINE}\n\nAPI=`,
       `A=${FIRST_LINE}\nAPI_KEY=\nB=${FIRST_LINE}\nMAILGUN_KEY=`,
       "A=\nSOME_VERY_LONG_NAME_OF_A=\nB=",
-      "A=pa$$word\nB=$2b$12$abc\nC=a$(b\nD=a${\nE=$HOME\nF=a`b\nG=$",
+      "A=pa$$word\nB=$2b$12$abc\nC=a$(b\nD=a$ {\nE=$HOME\nF=a`b\nG=$",
       'A="one\\ntwo"\nB="^\\d+\\.$"\nC=CORP\\nora',
       "A='$(id) ${B} $A \\\\ `id`'",
       'A=`{"name": "it\'s"}`',
@@ -87,6 +89,18 @@ Deno.test("${NAME} is expanded for an earlier variable and DATA_DIR, except in s
   throws(() => variables(`A=x\n${"A=${A}${A}\n".repeat(40)}`), /line \d+: the expanded values are too long/);
 });
 
+testHost("a variable is refused if it expands to more than a process can receive", async (host) => {
+  const half = "é".repeat(32_767);
+  const withSuffix = (suffix: string) =>
+    host.pack("v1", { env: `A=${half}\nB=\${A}\${A}${suffix}`, procfile: "web: printenv B | wc -c" });
+  match(
+    await host.refusal(await withSuffix("xx")),
+    /^\.env, line 2: the expanded variable exceeds .* 128 KiB/,
+  );
+  await host.deploy(await withSuffix("x"));
+  equal(await host.runWeb(), "131070");
+});
+
 testHost("an old line blocks no rotation, rollback or catch-up", async (host) => {
   const procfile = "web: printenv DB S\nworker: true \\\n";
   const env = `${WRAPPED}S=$(date)\nPWD=x\nDB=\${DATA_DIR}/\${GONE}\nP=a$NEW\nTOKEN=1\n`;
@@ -107,7 +121,10 @@ testHost("an old line blocks no rotation, rollback or catch-up", async (host) =>
 testHost("an old line is refused once the variable that it refers to is gone", async (host) => {
   const env = "APP=shop\nMAIL=${APP}\n";
   await host.deploy(await host.pack("v1", { env }));
-  match(await host.refusal(await host.pack("v1", { env: "MAIL=${APP}\n" })), /^\.env, line 1: \$\{NAME\}/);
+  match(
+    await host.refusal(await host.pack("v1", { env: "MAIL=${APP}\n" })),
+    /^\.env, line 1: only a plain \$\{NAME\}/,
+  );
   throws(() => edit(env, { APP: undefined }), /The value of MAIL refers to a variable that would be removed/);
   equal(edit(env, { APP: undefined, MAIL: "${APP}" }), "MAIL='${APP}'\n");
 });
