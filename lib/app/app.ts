@@ -29,6 +29,8 @@ export interface App {
   readonly signers?: string | undefined;
   /** Paths in a version's directory to add to the disposable ones. "" forgets the earlier ones. */
   readonly disposable?: readonly string[] | undefined;
+  /** Paths in a version's directory to add to the persisted ones. */
+  readonly persisted?: readonly string[] | undefined;
 }
 
 /** The steps that the agent asks systemd to run. They are socket-activated, and don't run as the agent's user. */
@@ -173,6 +175,16 @@ export function recycledLink(root: string, process: string): string {
 /** systemd creates this directory when the process starts, and normally removes it when the process exits. */
 export function runtimeDirectory(app: string, process: string): string {
   return `/run/${RUNTIME_PARENT}/${serviceOf(app, process)}`;
+}
+
+/** This directory exists while the application's workers are held after a boot. */
+export function bootDirectory(app: string): string {
+  return `/run/${RUNTIME_PARENT}/${app}.boot`;
+}
+
+/** While this file exists, systemd skips the start of the unit. */
+export function holdMarker(app: string, unit: string): string {
+  return `${bootDirectory(app)}/${unit}`;
 }
 
 export function socketPath(app: string, step: Step): string {

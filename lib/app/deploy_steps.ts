@@ -27,7 +27,7 @@ import {
 } from "./version_data.ts";
 import { readProcfile, readVariables, writeScripts } from "./version_scripts.ts";
 import type { Version, Versions } from "./versions.ts";
-import { recordBuiltFiles, recordReleasedFiles } from "./written_files.ts";
+import { recordBuiltFiles, recordingRelease } from "./written_files.ts";
 
 export interface StepContext extends DataContext {
   /** The processes that this host runs. */
@@ -68,8 +68,21 @@ export async function prepare(context: StepContext): Promise<void> {
 
 /** An earlier success counts only for the running version, because the database may have been restored since then. */
 async function release(version: Version, label: string, work: Work): Promise<void> {
-  const { app, versions } = work;
+  const { platform, versions } = work;
   if (version.isReleased && version.path === versions.running?.path) return;
+  if (hasLine(version.path, "release")) {
+    await recordingRelease(
+      version.path,
+      version.lastUse > 0,
+      platform,
+      () => runRelease(version, label, work),
+    );
+  }
+  await versions.save({ ...version, isReleased: true });
+}
+
+async function runRelease(version: Version, label: string, work: Work): Promise<void> {
+  const { app, versions } = work;
   await runLine(version.path, "release", work).catch((error) => {
     if (!(error instanceof AppError) || !versions.hasBeenReplaced(version)) throw error;
     const command = `serf rollback ${app} ${!looksLikeFlag(label) && shellWord(label) || "VERSION"}`;
@@ -77,10 +90,6 @@ async function release(version: Version, label: string, work: Work): Promise<voi
     throw new AppError(`To go back without running release, use \`${command}\`. ${error.message}`);
   });
   if (version.path !== versions.running?.path) await requireLinksAfterRelease(version.path, work);
-  if (version.lastUse === 0 && hasLine(version.path, "release")) {
-    await recordReleasedFiles(version.path, work.platform);
-  }
-  await versions.save({ ...version, isReleased: true });
 }
 
 /** Makes a prepared version the running one. The step's unit then restarts the processes. @throws {AppError} */

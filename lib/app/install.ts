@@ -20,6 +20,8 @@ import { pathsInList } from "./app_paths.ts";
 import { homeOf, provideUser } from "./app_user.ts";
 import { AT_LOCALHOST, LISTENERS_FUNCTION } from "./listeners.ts";
 import { NEEDRESTART_DIRECTORY, needrestartFile, oneOffUnitName } from "./one_off.ts";
+import { declareScript } from "./persisted_paths.ts";
+import { scriptAsUserOf } from "./running_version.ts";
 import { PROXY_FLAG, scriptsOf } from "./scripts.ts";
 import { outputOf } from "./shell.ts";
 import { type AgentService, processUnitName, readUnit, type UnitFacts, unitsOf } from "./units.ts";
@@ -39,7 +41,7 @@ export interface HostFile {
 }
 
 /** How long to wait for load balancers to notice that a service has left DNS. */
-const DRAIN_S = 2;
+export const DRAIN_S = 2;
 
 /** Returns all the files that {@linkcode addApp} writes, starting with the agent's config file. @throws {AppError} */
 export function filesOf(app: App, agent: AgentService, host: Host): HostFile[] {
@@ -49,7 +51,7 @@ export function filesOf(app: App, agent: AgentService, host: Host): HostFile[] {
   return [
     { path, text: configText(app, readConfig(path, host), servicesLostBy(app, host)), mode: 0o644 },
     ...inside(UNIT_DIRECTORY, unitsOf(app, agent), 0o644),
-    ...inside(scriptDirectory(app.name), scriptsOf(app, agent.program), 0o755),
+    ...inside(scriptDirectory(app.name), scriptsOf(app, agent), 0o755),
     { ...needrestartFile(app.name), mode: 0o644 },
     ...disposableFile(app, host),
   ];
@@ -82,6 +84,10 @@ export function servicesLostBy(app: App, host: Host): string[] {
   const kept = app.processes.map((process) => processUnitName(app.name, process));
   return ownUnits(app.name, host).filter((unit) => isProcess(unit) && !kept.includes(unit.name))
     .map(serviceIn);
+}
+
+export function servicesOf(app: string, host: Host): string[] {
+  return ownUnits(app, host).filter(isProcess).map(serviceIn);
 }
 
 /** Returns the services of `app` that were disabled with `systemctl disable`. */
@@ -118,6 +124,10 @@ export async function addApp(app: App, agent: AgentService, host: Host): Promise
   await writeConfig(files[0]!, agent, host);
   try {
     const warning = await provideUser(app.name, host);
+    // The first catch-up can begin as soon as the agent has reloaded.
+    if (app.persisted?.length) {
+      await outputOf(scriptAsUserOf(app.name, declareScript(root, app.persisted)), host);
+    }
     await install(app.name, files, agent.unit, host);
     return warning;
   } catch (error) {
@@ -160,7 +170,7 @@ async function install(
   const processes = units.filter(isProcess);
   const hasMoved = ({ name, port }: PresentUnit) =>
     before.some((old) => old.name === name && old.port !== port);
-  await systemctl("enable --quiet", [...sockets, ...processes], host);
+  await systemctl("enable --quiet", units.filter(({ name }) => !name.includes("@")), host);
   await systemctl("start", sockets, host);
   await reloadAgent(agentUnit, host);
   await removeUnits(before.filter((unit) => !isWanted(unit)), host);

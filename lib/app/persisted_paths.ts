@@ -8,8 +8,40 @@ import { isCoveredBy, pathsInList, SQLITE_SUFFIXES } from "./app_paths.ts";
 import { quote } from "./shell.ts";
 import { mountPointsOf } from "./written_files.ts";
 
-/** Lists the persisted paths, one per line. It is in `DATA_DIR`, so that a backup of the data includes it. */
-const LIST = ".serf-persisted";
+/**
+ * Lists the persisted paths, one per line. It is in `DATA_DIR`, so that a backup of the data includes it. A line that
+ * ends with a slash is a directory that may not exist yet.
+ */
+export const LIST = ".serf-persisted";
+
+/** The suffixes of a database's files, as shell words. The database itself comes last. */
+const ENDS = `${SQLITE_SUFFIXES.join(" ")} ''`;
+
+/**
+ * Copies `$source` to `$target`, if it exists. A directory is merged into an existing one, because a database inside it
+ * may have been persisted first.
+ */
+const COPY = `set -e
+umask 027
+mkdir -p "$(dirname "$target")"
+if [ -e "$source" ]; then
+  staging=$(mktemp -d "$data/.serf-XXXXXX")
+  trap 'rm -rf "$staging"' EXIT
+  stage "$source"
+  for end in ${SQLITE_SUFFIXES.join(" ")}; do
+    # A log of another database would corrupt this one.
+    test -d "$source" || rm -f "$target$end"
+    test ! -e "$staging/file$end" || mv -T "$staging/file$end" "$target$end"
+  done
+  if [ ! -e "$target" ]; then mv -T "$staging/file" "$target"
+  elif [ -d "$source" ]; then for_shared "$staging/file" 'rm "$file"'; cp -alT "$staging/file" "$target"
+  fi
+fi`;
+
+/** A path that doesn't exist yet becomes a directory, unless it is named like a database. SQLite creates its file. */
+function isDirectoryName(path: string): boolean {
+  return !/\.(?:db|sqlite3?)$/.test(path);
+}
 
 /** The persisted paths for which a version has no link yet. Links and mounts that the user made take precedence. */
 export function unlinkedPaths(version: string, dataDirectory: string): string[] {
@@ -35,51 +67,114 @@ rm -rf ${link} && ln -s ${quote(`${dataDirectory}/${path}`)} ${link}`;
 }
 
 /**
- * Returns the scripts of `serf app persist` for one path. They run as the application's user. `check` changes nothing,
- * and prints why `move` cannot work, or `done` if it has nothing to do.
+ * Returns a script that fills a persisted path that `DATA_DIR` lacks with what a version has there, as if the path had
+ * been persisted right after the build. A link to a missing directory would be of no use to the application.
  */
-export function persistScripts(root: string, path: string): { check: string; move: string } {
+export function seedScript(version: string, path: string, dataDirectory: string): string {
+  return `${variablesOf(version, path, dataDirectory)}
+test ! -e "$target" && test ! -L "$target" || exit 0
+${COPY}
+grep -qsxFe "$path/" "$list" && test ! -e "$target" || exit 0
+mkdir "$target"`;
+}
+
+/** Returns a script that lists paths for `serf app add -persist`. It does nothing once a version is deployed. */
+export function declareScript(root: string, paths: readonly string[]): string {
+  const lines = paths.map((path) =>
+    `${variablesOf(`${root}/current`, path, `${root}/data`)}\n${
+      addToList(isDirectoryName(path) ? `${path}/` : path)
+    }`
+  );
+  return `set -e; umask 027; test ! -L ${quote(`${root}/current`)} || exit 0\n${lines.join("\n")}`;
+}
+
+/** The scripts of `serf app persist` for one path. They run as the application's user. */
+export interface PersistScripts {
+  /** Changes nothing, and prints why `move` cannot work, or `done` if it has nothing to do. */
+  readonly check: string;
+  /** Prints what {@linkcode undo} needs to know about the state before `move`. */
+  readonly probe: string;
+  readonly move: string;
+  /** Also keeps what the application has written since the move. */
+  undo(probed: string): string;
+}
+
+/** @param mayBeMissing true to accept a path that doesn't exist yet. */
+export function persistScripts(root: string, path: string, mayBeMissing = false): PersistScripts {
   const [version, data] = [`${root}/current`, `${root}/data`];
-  // A directory is merged into an existing one, because a database inside it may have been persisted first.
-  const start = `path=${quote(path)} list=${quote(`${data}/${LIST}`)}
-source=$(readlink -e ${quote(`${version}/app`)})/$path target=${quote(data)}/$path
+  const start = variablesOf(version, path, data);
+  const hasMount = mountPointsOf(version).some((point) => `${point}/`.startsWith(`${path}/`));
+  const check = `${start}
+if [ ! -L ${quote(version)} ]; then echo "no version is deployed on this host. Use 'serf app add -persist'"
+elif [ "$(readlink "$source")" = "$target" ] && is_listed; then echo done
+elif [ "$(realpath -m "$source")" != "$source" ]; then echo "it is a link, or inside one, so its data is already elsewhere"
+elif [ ! -e "$source" ]; then ${mayBeMissing} || test -e "$target" || echo "the running version has no such file or directory"
+elif ${hasMount}; then echo "it contains a mount point. Unmount it"
+else for_shared "$source" 'test "$file" -ef "$other" || echo "$other already exists. Move away either that file or $file"' | head -n 1
+fi`;
+  const probe = `${start}
+test ! -e "$source" || echo source; test ! -e "$target" || echo target; ! is_listed || echo listed`;
+  // The original is deleted last, so that a failure or an interruption loses nothing.
+  const move = `${start}
+${COPY}
+test -e "$target" || ${!isDirectoryName(path)} || mkdir "$target"
+${addToList(path)}
+${linkScript(version, path, data)}`;
+  const undo = (probed: string) => {
+    const [hadSource, hadTarget, wasListed] = ["source", "target", "listed"].map((word) =>
+      probed.includes(word)
+    );
+    // The copy in DATA_DIR is deleted last, for the same reason.
+    return `${start}
+set -e
+test "$(readlink "$source")" = "$target"
+if ${hadSource}; then
+  staging=$(mktemp -d "$(dirname "$source")/.serf-XXXXXX")
+  trap 'rm -rf "$staging"' EXIT
+  stage "$target"
+  rm "$source"
+  for end in ${ENDS}; do test ! -e "$staging/file$end" || mv -T "$staging/file$end" "$source$end"; done
+else rm "$source"
+fi
+${wasListed} || { { grep -vxF -e "$path" -e "$path/" "$list" || test $? = 1; } >"$list.new"; mv "$list.new" "$list"; }
+# A path inside this one may have been persisted earlier.
+while IFS= read -r inner; do
+  inner=\${inner%/}
+  case $inner in "$path"/*) rm -rf "$source\${inner#"$path"}"; ln -s "$target\${inner#"$path"}" "$source\${inner#"$path"}" ;; esac
+done <"$list"
+sync --file-system "$list" "$(dirname "$source")"
+if ${hadSource && !hadTarget}; then
+  test -d "$target" || for end in ${ENDS}; do rm -f "$target$end"; done
+  chmod -fR u+rwX "$target" || true
+  rm -rf "$target"
+fi`;
+  };
+  return { check, probe, move, undo };
+}
+
+/** Sets the variables and defines the functions that all scripts for a path share. */
+function variablesOf(version: string, path: string, dataDirectory: string): string {
+  return `path=${quote(path)} data=${quote(dataDirectory)}
+source=$(readlink -m ${quote(`${version}/app`)})/$path target=$data/$path list=$data/${LIST}
+is_listed() { grep -qsxF -e "$path" -e "$path/" "$list"; }
 # Runs a command for each $file in the tree $1 that has a counterpart $other in the target.
 for_shared() {
   find "$1" ! -type d -exec sh -c 'tree=$1 target=$2; shift 2
     for file; do other=$target\${file#"$tree"}; test ! -e "$other" || '"$2"'; done' sh "$1" "$target" {} +
-}`;
-  const check = `${start}
-if [ ! -L ${quote(version)} ]; then echo "no version is deployed on this host"
-elif [ "$(readlink "$source")" = "$target" ] && grep -qsxFe "$path" "$list"; then echo done
-elif [ "$(realpath -m "$source")" != "$source" ]; then echo "it is a link, or inside one, so its data is already elsewhere"
-elif [ ! -e "$source" ]; then test -e "$target" || echo "the running version has no such file or directory"
-elif findmnt -rno TARGET | sed 's,$,/,' | grep -qFe "$source/"; then echo "it contains a mount point. Unmount it"
-else for_shared "$source" 'test "$file" -ef "$other" || echo "$other already exists. Move away either that file or $file"' | head -n 1
-fi`;
-  // The original is deleted last, so that a failure or an interruption loses nothing.
-  const move = `${start}
-set -e
-umask 027
-if [ -e "$source" ]; then
-  mkdir -p "$(dirname "$target")"
-  staging=$(mktemp -d ${quote(`${data}/.serf-XXXXXX`)})
-  trap 'rm -rf "$staging"' EXIT
-  for end in ${SQLITE_SUFFIXES.join(" ")} ''; do
-    test -n "$end" && test ! -f "$source$end" || cp -alT "$source$end" "$staging/file$end" 2>/dev/null ||
-      cp -aT --remove-destination "$source$end" "$staging/file$end"
+}
+# Copies $1 to $staging, along with a database's other files. Hard links need no space.
+stage() {
+  for end in ${ENDS}; do
+    test -n "$end" && test ! -f "$1$end" || cp -alT "$1$end" "$staging/file$end" 2>/dev/null ||
+      cp -aT --remove-destination "$1$end" "$staging/file$end"
   done
   sync --file-system "$staging"
-  for end in ${SQLITE_SUFFIXES.join(" ")}; do
-    # A log of another database would corrupt this one.
-    test -d "$source" || rm -f "$target$end"
-    test ! -e "$staging/file$end" || mv -T "$staging/file$end" "$target$end"
-  done
-  if [ ! -e "$target" ]; then mv -T "$staging/file" "$target"
-  elif [ -d "$source" ]; then for_shared "$staging/file" 'rm "$file"'; cp -alT "$staging/file" "$target"
-  fi
-fi
-grep -qsxFe "$path" "$list" || { test -z "$(tail -c 1 "$list" 2>/dev/null)" || echo; printf '%s\\n' "$path"; } >>"$list"
-sync --file-system "$list"
-${linkScript(version, path, data)}`;
-  return { check, move };
+}`;
+}
+
+function addToList(line: string): string {
+  return `is_listed || { test -z "$(tail -c 1 "$list" 2>/dev/null)" || echo; printf '%s\\n' ${
+    quote(line)
+  }; } >>"$list"
+sync --file-system "$list"`;
 }

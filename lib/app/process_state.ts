@@ -4,7 +4,7 @@ import { parseJson } from "../base/json.ts";
 import { encodeProcessLine, type ProcessFacts } from "../app_contract/process_line.ts";
 import { described, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Platform } from "../platform/platform.ts";
-import { bootLink, RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";
+import { bootDirectory, bootLink, RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";
 import { outputOf } from "./shell.ts";
 
 /** The kinds of messages that systemd logs about a unit, keyed by their IDs in `sd-messages.h`. */
@@ -18,6 +18,8 @@ const KINDS = {
   "5eb03494b6584870a536b337290809b3": "restarted",
   "fe6faa94e7774663a0da52717891d8ef": "out-of-memory",
 } as const;
+/** systemd logs a start that a condition prevented with the same ID as a real one. */
+const SKIPPED_START = / (?:was|being) skipped\b|skipped, unmet condition/;
 /** How many messages to read. Each crash and restart produces up to seven. */
 const MESSAGES_MAX = 40;
 /** After this time, the previous process's exit no longer explains why a check is failing. */
@@ -50,6 +52,8 @@ export interface UnitRecords {
   readonly writtenAtMs: number | undefined;
   /** True if the unit does not start at boot. */
   readonly isDisabled: boolean;
+  /** True while the application's workers wait for the host to catch up after a boot. */
+  readonly isHeld: boolean;
 }
 
 /** An unexpected exit of the process. */
@@ -101,7 +105,12 @@ export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts 
   if (stoppedAtMs !== undefined && stoppedAtMs >= (startedAtMs ?? 0)) {
     return stopped(stoppedAtMs, `was stopped at ${timeText(stoppedAtMs)}`);
   }
-  if (startedAtMs === undefined) return stopped(nowMs, "has not been started");
+  if (startedAtMs === undefined) {
+    return stopped(
+      nowMs,
+      records.isHeld && !isDisabled ? "is held until this host has caught up" : "has not been started",
+    );
+  }
   const earlier = history === undefined ? "" : `. The previous process ${history}`;
   return since("running", startedAtMs, `was started at ${timeText(startedAtMs)} and is running${earlier}`);
 }
@@ -141,6 +150,7 @@ export async function readRecords(
     startedAtMs,
     writtenAtMs: modifiedAtMs(`${UNIT_DIRECTORY}/${service}.service`),
     isDisabled: modifiedAtMs(bootLink(service)) === undefined,
+    isHeld: modifiedAtMs(bootDirectory(service.replace(/-\w+$/, ""))) !== undefined,
   };
 }
 
@@ -158,6 +168,7 @@ function courseOf(messages: readonly Message[]): Course {
   for (const message of messages) {
     const kind = KINDS[String(message["MESSAGE_ID"]) as keyof typeof KINDS];
     const atMs = Number(message["__REALTIME_TIMESTAMP"]) / 1_000;
+    if (kind === "started" && SKIPPED_START.test(String(message["MESSAGE"]))) continue;
     if (kind === "out-of-memory") outOfMemoryAtMs = atMs;
     else if (kind === "restarted") {
       course.restarts = Number(message["N_RESTARTS"]) || 0;

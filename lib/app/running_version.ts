@@ -3,6 +3,7 @@
  * application's user, so a symlink cannot trick root into reading a protected file.
  */
 import { Buffer } from "node:buffer";
+import { attempt } from "../base/attempt.ts";
 import { decodeBase64 } from "../base/base64.ts";
 import type { Platform } from "../platform/platform.ts";
 import { type App, AppError, stateDirectory, userOf } from "./app.ts";
@@ -23,10 +24,19 @@ const READ_S = 10;
 /** Larger than the limit for `.env`, because the script adds overhead for each variable and each quote in a value. */
 const SCRIPT_BYTES_MAX = 8 * TEXT_BYTES_MAX;
 
+export function hasVersion(app: string): boolean {
+  return attempt(() => Deno.lstatSync(`${stateDirectory(app)}/current`)) !== undefined;
+}
+
 /** The command line that runs a command as the application's user, without root's environment or terminal. */
 export function asUserOf(app: string, command: string): string {
   const user = userOf(app);
   return `setsid --wait setpriv --reuid=${user} --regid=${user} --clear-groups --reset-env --no-new-privs ${command}`;
+}
+
+/** Like {@linkcode asUserOf}, for a script. The user may be unable to enter root's working directory. */
+export function scriptAsUserOf(app: string, script: string): string {
+  return `(cd / && ${asUserOf(app, `sh -c ${quote(script)}`)})`;
 }
 
 /**

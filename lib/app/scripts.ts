@@ -13,9 +13,11 @@ import {
   STATE_PARENT,
   stateDirectory,
 } from "./app.ts";
+import { bootScript } from "./boot_script.ts";
 import { AT_LOCALHOST, REACH_FUNCTION } from "./listeners.ts";
 import { processScripts } from "./process_scripts.ts";
 import { CLOSED_FUNCTION } from "./shell.ts";
+import type { AgentService } from "./units.ts";
 
 /** Tells the `address` script that the process is meant to listen only on loopback. */
 export const LOCAL_FLAG = "-l";
@@ -33,11 +35,10 @@ const RECYCLE_GRACE_S = 10;
 /**
  * Returns the text of each script, keyed by name. Each handler is a separate script that takes no arguments, because
  * the agent hides handler arguments in its output.
- * @param program the path of the `serf` executable.
  */
-export function scriptsOf(app: App, program: string): Map<string, string> {
+export function scriptsOf(app: App, agent: AgentService): Map<string, string> {
   const { name } = app;
-  const call = (step: string) => `exec ${program} app call ${name} ${step}\n`;
+  const call = (step: string) => `exec ${agent.program} app call ${name} ${step}\n`;
   const bodies = {
     prepare: call("prepare"),
     switch: call("switch"),
@@ -46,6 +47,7 @@ export function scriptsOf(app: App, program: string): Map<string, string> {
     check: checkScript(name),
     address: addressScript(name),
     restart: restartScript(app),
+    boot: bootScript(app, agent),
     ended: ENDED_SCRIPT,
     ...processScripts(name),
   };

@@ -1,6 +1,8 @@
 /** Generates an application's systemd units and parses the installed ones. */
+import { DEFAULT_CLUSTER } from "../access/clusters.ts";
 import {
   type App,
+  holdMarker,
   type Process,
   RUNTIME_PARENT,
   scriptDirectory,
@@ -19,6 +21,11 @@ export interface AgentService {
   readonly unit: string;
   /** The path of the `serf` executable. */
   readonly program: string;
+}
+
+/** @param unit such as `serf@cache`. */
+export function clusterOfUnit(unit: string): string {
+  return unit.split("@")[1] ?? DEFAULT_CLUSTER;
 }
 
 /** What {@linkcode readUnit} finds in a unit. */
@@ -44,12 +51,17 @@ export function unitsOf(app: App, agent: AgentService): Map<string, string> {
       [socketUnitName(app.name, step), socketUnit(app.name, step)],
       [`${app.name}.${step}@.service`, stepUnit(app, step, agent)],
     ]),
+    [bootUnitName(app.name), bootUnit(app.name)],
   ];
   return new Map(units.map(([name, text]) => [name, header(app.name) + text]));
 }
 
 export function processUnitName(app: string, { name }: Process): string {
   return `${serviceOf(app, name)}.service`;
+}
+
+function bootUnitName(app: string): string {
+  return `${app}.boot.service`;
 }
 
 function socketUnitName(app: string, step: Step): string {
@@ -61,7 +73,7 @@ export function readUnit(name: string, text: string): UnitFacts | undefined {
   const app = /^# 'serf app add ([a-z0-9-]+)' overwrites/.exec(text)?.[1];
   const [, kind, part] = /^Description=The (process|step) (\w+) /m.exec(text) ?? [];
   const names = kind === "step"
-    ? [`${app}.${part}.socket`, `${app}.${part}@.service`]
+    ? [`${app}.${part}.socket`, `${app}.${part}@.service`, `${app}.${part}.service`]
     : [`${app}-${part}.service`];
   if (app === undefined || !names.includes(name)) return undefined;
   const port = /^Environment=PORT=(\d+)$/m.exec(text)?.[1];
@@ -107,7 +119,9 @@ function processUnit(app: string, process: Process, agent: AgentService): string
   return `[Unit]
 Description=The process ${name} of the application ${app}
 ConditionPathIsSymbolicLink=${stateDirectory(app)}/current
-After=network.target
+${process.port === undefined ? `ConditionPathExists=!${holdMarker(app, "%n")}\n` : ""}After=network.target ${
+    bootUnitName(app)
+  }
 # At a shutdown, the process stops only after the agent has taken it out of DNS.
 Before=${agent.unit}.service
 # With a limit, systemd would refuse to start the next version after a crash loop.
@@ -123,6 +137,29 @@ RestartSec=2
 # If the kernel kills one child for lack of memory, its parent can replace it.
 OOMPolicy=continue
 ${[...asApplication(app), ...settingsByPort(app, process)].join("\n")}
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/** See boot_script.ts. If the unit fails, systemd removes its directory, so the workers start as usual. */
+function bootUnit(app: string): string {
+  const script = `${scriptDirectory(app)}/boot`;
+  return `[Unit]
+Description=The step boot of the application ${app}
+ConditionPathIsSymbolicLink=${stateDirectory(app)}/current
+ConditionPathExists=${script}
+
+[Service]
+ExecStartPre=/bin/sh ${script} before
+ExecStart=/bin/sh ${script}
+SyslogIdentifier=${app}.boot
+RuntimeDirectory=${RUNTIME_PARENT}/${app}.boot
+# The processes wait for the first command, and the agent waits for them.
+TimeoutStartSec=10
+TimeoutStopSec=5
+OOMPolicy=continue
 
 [Install]
 WantedBy=multi-user.target

@@ -5,8 +5,9 @@ import { shellWord } from "../base/shell_command.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError } from "./app.ts";
 import { isCoveredBy, pathWord } from "./app_paths.ts";
-import { linkScript, unlinkedPaths } from "./persisted_paths.ts";
-import { rescueFiles } from "./rescue.ts";
+import { isData, outermost, pathsHolding } from "./data_paths.ts";
+import { linkScript, seedScript, unlinkedPaths } from "./persisted_paths.ts";
+import { rescueFiles, withWholeDatabases } from "./rescue.ts";
 import { outputOf } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
 import { labelOf, type Versions } from "./versions.ts";
@@ -21,16 +22,21 @@ export interface DataContext {
   readonly platform: Pick<Platform, "runScript">;
 }
 
-/** How many databases one refusal names. Rails has four. */
-const DATABASES_MAX = 4;
+/** How many paths one refusal names. Rails has four databases, and a rollout shows only the last ten lines. */
+const PATHS_MAX = 4;
 /** How many files a host's result names. */
 const NOTED_MAX = 3;
 
-/** @throws {AppError} if the running version has a database or a persisted file that the next version would not see. */
+/** @throws {AppError} if the running version has data that the next version would not see. */
 export async function requireNoDataLeftBehind(running: string, context: DataContext): Promise<void> {
   const files = await writtenFiles(running, context.disposable, context.platform);
   requireLinks(await replacedLinks(running, files, context), context);
-  requireNoDatabase(databasesAmong(files, running), context);
+  // These have the same content as their copy in DATA_DIR.
+  const persisted = unlinkedPaths(running, context.versions.dataDirectory);
+  const others = files.filter((file) =>
+    isData(file) && !persisted.some((path) => isCoveredBy(file.path, path))
+  );
+  requireNoData(running, databasesAmong(files, running), others, context);
 }
 
 /** The switch restores the links, which would undo what `release` wrote in their place. @throws {AppError} */
@@ -84,18 +90,33 @@ function requireLinks(
   );
 }
 
-function requireNoDatabase(databases: readonly string[], { app, caller }: DataContext): void {
-  if (databases.length === 0) return;
-  const words = databases.slice(0, DATABASES_MAX).map(pathWord);
+function requireNoData(
+  running: string,
+  databases: readonly string[],
+  files: readonly WrittenFile[],
+  { app, caller }: DataContext,
+): void {
+  const others = files.filter(({ path }) => !databases.some((database) => isCoveredBy(path, database)));
+  if (databases.length === 0 && others.length === 0) return;
+  const paths = outermost([...databases, ...pathsHolding(others, running)], PATHS_MAX);
+  const words = paths.map(pathWord);
   caller.say("To move the data to DATA_DIR and link it into every version, run this as root on this host:");
   caller.say(`  serf app persist ${app} ${words.join(" ")}`);
-  caller.say("If a database is only a cache, exempt it instead:");
-  caller.say(`  serf app add -disposable=${words.length === 1 ? words[0] : "PATH"} ${app}`);
+  if (others.some(({ path }) => path.includes("/") && paths.includes(path))) {
+    caller.say(
+      "Don't persist a directory that also has files from the archive: they would no longer be updated.",
+    );
+  }
+  caller.say("If a path is only a cache, exempt it instead:");
+  for (const word of words) caller.say(`  serf app add -disposable=${word} ${app}`);
+  const what = databases.length > 0
+    ? `the SQLite database ${databases[0]}`
+    : `the new files at ${paths[0]}${paths.length > 1 ? " and elsewhere" : ""}`;
   // The commands are not repeated, because a result is truncated, and half a command must not be pasted.
   throw new AppError(
-    `The next version would start without the SQLite database ${
-      printableLine(databases[0]!)
-    }, which is outside DATA_DIR. Use 'serf app persist' or -disposable on this host`,
+    `The next version would start without ${
+      printableLine(what)
+    }, outside DATA_DIR. Use 'serf app persist' or -disposable on this host`,
   );
 }
 
@@ -121,7 +142,11 @@ export async function linkPersistedPaths(version: string, context: DataContext):
   const paths = unlinkedPaths(version, dataDirectory);
   if (paths.length === 0) return;
   await rescueWrittenFiles(version, context, (file) => paths.some((path) => isCoveredBy(file, path)));
-  for (const path of paths) await outputOf(linkScript(version, path, dataDirectory), context.platform);
+  for (const path of paths) {
+    for (const scriptOf of [seedScript, linkScript]) {
+      await outputOf(scriptOf(version, path, dataDirectory), context.platform);
+    }
+  }
 }
 
 /** Call this before deleting a version's files. @throws {AppError} */
@@ -132,7 +157,8 @@ export async function rescueWrittenFiles(
 ): Promise<void> {
   // Only a version that has run has a label.
   if (labelOf(version) === undefined) return;
-  const files = (await writtenFiles(version, disposable, platform)).filter(({ path }) => isDeleted(path));
+  const written = (await writtenFiles(version, disposable, platform)).filter(({ path }) => isDeleted(path));
+  const files = withWholeDatabases(written, version);
   if (files.length === 0) return;
   const target = await rescueFiles(version, files, versions.rescueDirectory, platform);
   caller.say(

@@ -22,9 +22,11 @@ export interface WrittenFile {
   readonly bytes: number;
   /** In seconds since the Unix epoch. */
   readonly modifiedAtS: number;
+  /** True if the file certainly came from neither the archive, nor `build`, nor `release`. */
+  readonly isNew: boolean;
 }
 
-type ListedFile = Omit<WrittenFile, "path">;
+type ListedFile = Omit<WrittenFile, "path" | "isNew">;
 
 /** The result of {@linkcode listFiles} right after the build. Relative to a version's directory. */
 const BUILT_FILES = "built-files";
@@ -41,6 +43,10 @@ const IGNORED = [
   // Not all of `.next`: a standalone Next.js server runs in `.next/standalone`, and writes its data there.
   "*/.next/cache", "*/.next/server", "*/.next/static",
 ];
+/** The ignored paths that have a fixed place, such as `var/cache`. */
+export const IGNORED_FROM_TOP = IGNORED.flatMap((pattern) =>
+  pattern.startsWith("./") ? pattern.slice(2) : []
+);
 /** Only at the top level: deeper down, LevelDB and RocksDB keep data in files named `*.log`. */
 const IGNORED_AT_TOP = /^[^/]*\.(?:log(?:\.\d+)?|pid)$/;
 
@@ -54,17 +60,37 @@ export async function recordBuiltFiles(version: string, host: Host): Promise<voi
 }
 
 /**
- * Call this after `release`, if the version has never run. Its output, such as static files, counts as built, because
- * the next version's `release` writes it again. A database that it created is meant for the application's data.
+ * Runs `release`, and adds its output, such as static files, to the built files, because the next version's `release`
+ * writes it again. A database that it created is meant for the application's data.
+ * @param hasRun true if the application can have written files too, even at the same time. The new files are then
+ *   listed with a wrong size and time. That way, they are still rescued, but don't count as new.
  */
-export async function recordReleasedFiles(version: string, host: Host): Promise<void> {
+export async function recordingRelease(
+  version: string,
+  hasRun: boolean,
+  host: Host,
+  release: () => Promise<void>,
+): Promise<void> {
+  const list = `${version}/${BUILT_FILES}`;
+  if (attempt(() => Deno.statSync(list)) === undefined) return await release();
+  const earlier = new Set(
+    hasRun ? (await writtenFiles(version, [], host)).map(({ rawPath }) => rawPath) : [],
+  );
+  await release();
   const files = await writtenFiles(version, [], host);
   const databases = databasesAmong(files, version);
-  const lines = files.filter(({ path }) => !databases.some((database) => isCoveredBy(path, database)))
-    .map(({ bytes, modifiedAtS, rawPath }) => `${bytes} ${modifiedAtS} ${rawPath}\0`);
-  const list = `${version}/${BUILT_FILES}`;
-  if (attempt(() => Deno.statSync(list)) === undefined) return;
+  const output = files.filter(({ path }) => !databases.some((database) => isCoveredBy(path, database)));
+  const lines = hasRun
+    ? output.filter(({ isNew, rawPath }) => isNew && !earlier.has(rawPath)).map(({ rawPath }) =>
+      `0 0 ${rawPath}\0`
+    )
+    : output.map(({ bytes, modifiedAtS, rawPath }) => `${bytes} ${modifiedAtS} ${rawPath}\0`);
   await Deno.writeFile(list, Buffer.from(lines.join(""), "latin1"), { append: true });
+}
+
+/** The files that the archive, `build` and `release` put in the application's directory, if that is known. */
+export function builtPathsOf(version: string): string[] {
+  return Array.from(builtFilesOf(version)?.keys() ?? [], textOf);
 }
 
 /**
@@ -77,10 +103,11 @@ export async function writtenFiles(
   disposable: readonly string[],
   host: Host,
 ): Promise<WrittenFile[]> {
-  const isBuilt = builtFileTest(version);
+  const built = builtFilesOf(version);
+  const isBuilt = builtFileTest(version, built);
   const exempt = [...disposable, ...mountPointsOf(version)];
   return filesIn(await listFiles(version, host)).filter((file) => !isBuilt(file))
-    .map((file) => ({ ...file, path: Buffer.from(file.rawPath, "latin1").toString() }))
+    .map((file) => ({ ...file, path: textOf(file.rawPath), isNew: built?.has(file.rawPath) === false }))
     .filter(({ path }) => !IGNORED_AT_TOP.test(path) && !exempt.some((each) => isCoveredBy(path, each)))
     // Even a program that only reads a database creates these.
     .filter(({ path, bytes }) =>
@@ -113,15 +140,26 @@ function hasSqliteHeader(path: string): boolean {
   return start.toString("latin1") === SQLITE_HEADER;
 }
 
-/** Compares files with a list rather than with a time, so that neither the clock nor a copied timestamp can hide one. */
-function builtFileTest(version: string): (file: ListedFile) => boolean {
+function textOf(rawPath: string): string {
+  return Buffer.from(rawPath, "latin1").toString();
+}
+
+/** Keyed by raw path. Undefined if the version has no list. */
+function builtFilesOf(version: string): Map<string, ListedFile> | undefined {
   const list = attempt(() => Deno.readFileSync(`${version}/${BUILT_FILES}`));
-  if (list === undefined) {
+  return list && new Map(filesIn(list).map((file) => [file.rawPath, file]));
+}
+
+/** Compares files with a list rather than with a time, so that neither the clock nor a copied timestamp can hide one. */
+function builtFileTest(
+  version: string,
+  built: ReadonlyMap<string, ListedFile> | undefined,
+): (file: ListedFile) => boolean {
+  if (built === undefined) {
     // Only the start of this build is known, so its output counts as written too.
     const beganMs = attempt(() => Deno.statSync(`${version}/${ENV_SCRIPT}`).mtime?.getTime()) ?? 0;
     return ({ modifiedAtS }) => Math.floor(modifiedAtS * 1000) <= beganMs;
   }
-  const built = new Map(filesIn(list).map((file) => [file.rawPath, file]));
   return ({ rawPath, bytes, modifiedAtS }) => {
     const known = built.get(rawPath);
     // A restore from a tar archive drops the fraction of a second.

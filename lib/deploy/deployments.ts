@@ -24,6 +24,7 @@ import { Deployer } from "./host/deployer.ts";
 import type { Host } from "./host/host.ts";
 import { HostHistory } from "./host/host_history.ts";
 import { HostState } from "./host/host_state.ts";
+import { pendingCatchUps } from "./host/pending_catch_ups.ts";
 import { RolloutTarget } from "./host/target.ts";
 import { Leader, type RolloutHistory } from "./leader/leader.ts";
 import type { LeaderContext } from "./fleet/leader_context.ts";
@@ -78,6 +79,7 @@ export class Deployments implements RunAdmitter {
   readonly #logger: Logger;
   readonly #cluster: Cluster;
   readonly #records: Records;
+  readonly #host: Host;
   readonly #state: HostState;
   readonly #hostReport: HostReport;
   readonly #deployer: Deployer;
@@ -98,7 +100,7 @@ export class Deployments implements RunAdmitter {
     this.#leases = new GrantedLeases(cluster);
     this.files = this.#openFiles();
 
-    const host = this.#createHost();
+    const host = this.#host = this.#createHost();
     this.#state = new HostState(host);
     this.#hostReport = new HostReport(host, this.#state, options.fileSupport);
     this.#restoreCursors();
@@ -135,6 +137,7 @@ export class Deployments implements RunAdmitter {
     return {
       ...awaited.length > 0 && { awaitedFiles: awaited.slice(0, 16) },
       ...failures.length > 0 && { failedRuns: failures },
+      ...pendingCatchUps(this.#host, this.#state),
       deployed: versions,
       ...installations.length > 0 && { installations },
       ...unhandled.length > 0 && { unhandled },

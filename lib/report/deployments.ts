@@ -37,6 +37,14 @@ export const DEPLOYMENT_FIELDS = {
     listOf(AWAITED),
     "The retained events whose files this host cannot fetch. Omitted if empty.",
   ),
+  pendingCatchUps: described(
+    listOf(TEXT),
+    "The retained events on which this host is catching up, or may still have to. A catch-up that failed or cannot get its files doesn't count. Omitted if empty.",
+  ),
+  isUnsynced: described(
+    FLAG,
+    "True if it has a 'retained' handler, and has not learned the retained values from another member yet. Omitted otherwise.",
+  ),
   failedRuns: described(
     listOf(FAILED_RUN),
     "The retained events whose last run failed. Omitted if empty.",

@@ -57,6 +57,7 @@ complete -c serf -n '__fish_seen_subcommand_from app' -o host -x -d 'With \'add\
 complete -c serf -n '__fish_seen_subcommand_from app' -o min-healthy -x -d 'With \'env\' and \'restart\', the number or percentage of hosts that must stay healthy, as in \'serf rollout\'.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o n -x -d 'With \'logs\', the number of lines to show. With -follow, 0 shows only new lines.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o node -x -d 'With \'logs\' and \'restart\', select only this member. May be repeated.'
+complete -c serf -n '__fish_seen_subcommand_from app' -o persist -x -d 'With \'add\', keep this directory of the application in the data directory, as \'persist\' does, even before the first deployment. May be repeated. The paths are remembered.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o signers -x -d 'With \'add\', accept only versions signed by a key in this allowed-signers file. The value is remembered. Pass \'none\' to stop requiring signatures.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o since -x -d 'With \'logs\', show the lines from this period, such as the last 10m, 24h or 2d.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o tag -x -d 'With \'restart\', select only members with a matching tag. May be repeated.'

@@ -9,7 +9,7 @@ const PACKAGED = ["install.sh", "debian/postinst", "debian/prerm", "debian/postr
 
 const scripts = scriptsOf(
   parseApp("shop", ["web=8080/health", "admin=127.0.0.1:8081", "worker"]),
-  "/usr/bin/serf",
+  { unit: "serf", program: "/usr/bin/serf" },
 );
 const included = { "#AGENTS#\n": await readAgentFunctions(ROOT) };
 for (const path of PACKAGED) {

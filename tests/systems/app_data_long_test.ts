@@ -66,7 +66,9 @@ async function cacheDatabase(host: BootedDebian): Promise<void> {
 
 async function uploads(host: BootedDebian): Promise<void> {
   await host.run("serf app run shop sh -c 'echo cat >storage/cat.jpg'");
-  match(await rollOut(host, "v2"), /stay behind in .*: storage\/cat\.jpg/);
+  match(await failure(host, "serf app env shop LOG_LEVEL=warn"), /^ +serf app persist shop storage$/m);
+  await host.run("serf app run shop mv storage/cat.jpg storage/cat.log");
+  match(await rollOut(host, "v2"), /stay behind in .*: storage\/cat\.log/);
   await host.run("serf app run shop sh -c 'echo dog >storage/dog.jpg'");
   const { text } = codeBlocks(await readDocument("docs/apps.md")).find(({ text }) =>
     text.includes("persist")
@@ -74,7 +76,7 @@ async function uploads(host: BootedDebian): Promise<void> {
   await host.run(text);
   for (const version of ["v3", "v4"]) await rollOut(host, version);
   equal(await host.run(`${ORDERS}; serf app run shop cat storage/dog.jpg`), "book\npen\ndog\n");
-  equal(await host.run(`cd ${ROOT}/rescued; find . -type f`), "./v1/storage/cat.jpg\n");
+  equal(await host.run(`cd ${ROOT}/rescued; find . -type f`), "./v1/storage/cat.log\n");
   const NOTE = `serf doctor | tr -s ' \\n' ' ' | grep 'moved to ${ROOT}/rescued on '`;
   await host.untilSucceeds(NOTE);
   await host.run(`rm -r ${ROOT}/rescued/v1`);

@@ -9,9 +9,8 @@ import { sleep } from "../../support/timing.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { requireRootAndSystemd } from "./host_rights.ts";
 import { hasTerminal, startUnit } from "./run_streams.ts";
+import { onStopSignal } from "./stop_signals.ts";
 
-/** The signals that stop the command, with their numbers. */
-const SIGNALS = [["SIGHUP", 1], ["SIGINT", 2], ["SIGTERM", 15]] as const;
 /** After a signal, a shell exits with this number plus the signal number. */
 const SIGNAL_CODE_BASE = 128;
 const LAST_OUTPUT_MS = 2_000;
@@ -30,16 +29,14 @@ export async function run(
   const unit = oneOffUnitName(app, crypto.randomUUID().slice(0, 8));
   const { child, finish } = startUnit(oneOffArguments(app, unit, command, hasTerminal()), command);
   let signalCode: number | undefined;
-  const removers = SIGNALS.filter(([, number]) => !isIgnored(number)).map(([signal, number]) =>
-    platform.onSignal(signal, () => {
-      signalCode ??= SIGNAL_CODE_BASE + number;
-      attempt(() => child.kill());
-    })
-  );
+  const listeners = onStopSignal(platform, (number) => {
+    signalCode ??= SIGNAL_CODE_BASE + number;
+    attempt(() => child.kill());
+  });
   const { code, signal } = await child.status;
   // The unit outlives systemd-run, so stop it explicitly. It may not exist if the signal arrived early.
   if (signalCode !== undefined || signal !== null) await outputOf(`systemctl stop ${unit} || true`, platform);
-  for (const remove of removers) remove();
+  listeners[Symbol.dispose]();
   // After a signal, a reader that has stalled must not keep this process alive.
   const fault = await Promise.race([
     finish(),
@@ -47,10 +44,4 @@ export async function run(
   ]);
   if (fault !== undefined) platform.ui.err(`${fault}\n`);
   return signalCode ?? (fault === undefined ? code : 1);
-}
-
-/** True if the parent process set the signal to be ignored, as `nohup` does. Adding a listener would undo that. */
-function isIgnored(signal: number): boolean {
-  const mask = /^SigIgn:\s*(\w+)$/m.exec(Deno.readTextFileSync("/proc/self/status"))?.[1] ?? "0";
-  return (BigInt(`0x${mask}`) & 1n << BigInt(signal - 1)) !== 0n;
 }

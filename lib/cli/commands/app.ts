@@ -6,6 +6,7 @@ import type { Platform } from "../../platform/platform.ts";
 import { add, remove } from "../app/add_and_remove.ts";
 import { env } from "../app/env.ts";
 import { ENV_FORMS } from "../app/env_hints.ts";
+import { hold } from "../app/hold.ts";
 import { DEFAULT_LINES, logs } from "../app/logs.ts";
 import { persist } from "../app/persist.ts";
 import { hintOnArguments } from "../app/restart_hints.ts";
@@ -33,7 +34,7 @@ const restart: Action["run"] = async (context, app) =>
   (await import("../app/restart.ts")).restart(context, app);
 
 const ACTIONS: ReadonlyMap<string, Action> = new Map([
-  ["add", { run: add, argsMax: Infinity, flags: ["disposable", "dry-run", "host", "signers"] }],
+  ["add", { run: add, argsMax: Infinity, flags: ["disposable", "dry-run", "host", "persist", "signers"] }],
   ["persist", { run: persist, argsMax: Infinity }],
   ["remove", { run: remove, argsMax: 0 }],
   ["run", { run, argsMax: Infinity }],
@@ -41,8 +42,9 @@ const ACTIONS: ReadonlyMap<string, Action> = new Map([
   ["logs", { run: logs, argsMax: 1, flags: ["exclude", "f", "follow", "n", "node", "since"] }],
   ["status", { run: status, argsMax: 0, flags: ["format", "wide"] }],
   ["restart", { run: restart, argsMax: 0, flags: ["dry-run", "format", "min-healthy", "node", "tag"] }],
-  // These two actions are internal. Only the scripts and units that `add` generates use them.
+  // These actions are internal. Only the scripts and units that `add` generates use them.
   ["call", { run: call, argsMax: 2 }],
+  ["hold", { run: hold, argsMax: 0 }],
   ["serve", { run: serve, argsMax: Infinity }],
 ]);
 
@@ -121,6 +123,13 @@ const OWN_FLAGS = [
   ),
   flag("node", "list", "=NAME", "With 'logs' and 'restart', select only this member. May be repeated."),
   flag(
+    "persist",
+    "list",
+    "=DIR",
+    "With 'add', keep this directory of the application in the data directory, as 'persist' does, even before " +
+      "the first deployment. May be repeated. The paths are remembered.",
+  ),
+  flag(
     "signers",
     "text",
     "=PATH",
@@ -187,7 +196,7 @@ export default defineCommand<Platform>({
     "'serf app env shop KEY=VALUE' changes a variable on all hosts that share this file, by rolling out the " +
     "running version with the edited file. 'KEY=-' reads the value from standard input. Both forms require root.",
     "'serf app persist shop storage' moves a file or directory from the running version to the data directory, " +
-    "and links it into every version on this host. It requires root, and restarts the processes.",
+    "and links it into every version on this host. It requires root, and drains and restarts the processes.",
     "'serf app remove shop' stops the application on this host, but keeps its data.",
   ],
   flags: [...OWN_FLAGS, ...RPC_FLAGS],

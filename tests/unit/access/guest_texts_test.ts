@@ -22,7 +22,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     members.version members.accusers.name members.tcpError checks.to checks.address
     checks.tcpError checks.udpError pings.to refusals.host refusals.member deployed.name deployed.version deployed.state restarting.member
     restarting.name nextStart.missingServers vanishedServices.service unknownNames.name
-    removedServices.service
+    removedServices.service pendingCatchUps
     unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed failedRuns.repeat
     undeployedServices.service undeployedServices.name awaitedFiles.name advertisedBridge advertisedName
     installations.name installations.services installations.failure.version keptSets.name keptSets.version

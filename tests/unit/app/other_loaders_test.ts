@@ -90,7 +90,7 @@ Deno.test("${NAME} is expanded for an earlier variable and DATA_DIR, except in s
 });
 
 testHost("a variable is refused if it expands to more than a process can receive", async (host) => {
-  const half = "é".repeat(32_767);
+  const half = "\u00e9".repeat(32_767);
   const withSuffix = (suffix: string) =>
     host.pack("v1", { env: `A=${half}\nB=\${A}\${A}${suffix}`, procfile: "web: printenv B | wc -c" });
   match(

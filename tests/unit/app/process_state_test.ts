@@ -78,6 +78,17 @@ Deno.test("a process with no journal entries is reported as running, starting or
   equal(told([], { startedAtMs: 100_000 }, 9_000), `running: was started ${AT} and is running`);
   equal(told([], { writtenAtMs: 100_000 }), `running: was set up ${AT} and is starting`);
   equal(told([], { writtenAtMs: 100_000 }, 120), "stopped: has not been started");
+  for (
+    const MESSAGE of [
+      "a was skipped because of an unmet condition check",
+      "Condition check resulted in a being skipped.",
+    ]
+  ) {
+    equal(
+      told([{ ...STARTED, MESSAGE }], { isHeld: true }),
+      "stopped: is held until this host has caught up",
+    );
+  }
   equal(told([], { isDisabled: true }), "disabled: has not been started, and its unit is disabled");
   equal(told([STOPPED], { writtenAtMs: 99_000 }), `stopped: was stopped ${AT}`);
 });

@@ -6,12 +6,14 @@ import { outputOf } from "../../../lib/app/shell.ts";
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { equal, match } from "../../support/assert.ts";
 
+const AGENT = { unit: "serf", program: "serf" };
+
 Deno.test({
   name: "a worker's health check says why it fails, and does not follow symlinks",
   ignore: Deno.build.os !== "linux",
 }, async () => {
   const root = await Deno.makeTempDir();
-  const script = scriptsOf(parseApp("shop", ["worker"]), "serf").get("check").replace(
+  const script = scriptsOf(parseApp("shop", ["worker"]), AGENT).get("check").replace(
     /\/(?:run|var\/lib)\/serf-apps/g,
     root,
   );
@@ -48,7 +50,7 @@ Deno.test({
   name: "if a step is killed or crashes, a final line says so",
   ignore: Deno.build.os !== "linux",
 }, async () => {
-  const script = scriptsOf(parseApp("shop", ["worker"]), "serf").get("ended");
+  const script = scriptsOf(parseApp("shop", ["worker"]), AGENT).get("ended");
   const lineAfter = (result, status) =>
     outputOf(`SERVICE_RESULT=${result} EXIT_STATUS=${status}; set -- prepare\n${script}`, createPlatform());
   equal(await lineAfter("success", 0) + await lineAfter("exit-code", 1), "");
@@ -90,7 +92,7 @@ Deno.test({
   ignore: Deno.build.os !== "linux",
 }, async () => {
   const root = await Deno.makeTempDir();
-  const script = scriptsOf(parseApp("shop", ["worker"]), "serf").get("start").replaceAll(
+  const script = scriptsOf(parseApp("shop", ["worker"]), AGENT).get("start").replaceAll(
     "/var/lib/serf-apps",
     root,
   );
@@ -113,7 +115,7 @@ Deno.test({
   ignore: Deno.build.os !== "linux",
 }, async () => {
   const root = await Deno.makeTempDir();
-  const scripts = scriptsOf(parseApp("shop", ["web=8080"]), "serf");
+  const scripts = scriptsOf(parseApp("shop", ["web=8080"]), AGENT);
   const sh = (command) => outputOf(`cd ${root}; ${command}`, createPlatform());
   const socket = (uid, inode = 1, address = "00000000") =>
     `   0: ${address}:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000   ${uid}        0 ${inode} 1\n`;

@@ -1,6 +1,6 @@
 /** What happens to the files that an application writes into its own directory. */
 import { prepare } from "../../../lib/app/deploy_steps.ts";
-import { persistScripts } from "../../../lib/app/persisted_paths.ts";
+import { declareScript, persistScripts } from "../../../lib/app/persisted_paths.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { testHost } from "./step_host.ts";
 
@@ -8,6 +8,8 @@ import { testHost } from "./step_host.ts";
 const database = (path: string, content = "rows") =>
   `mkdir -p "$(dirname '${path}')" && printf 'SQLite format 3\\0%496s' ${content} >'${path}'`;
 const inApp = (host, command: string) => host.sh(`cd current/app && ${command}`);
+const write = (...paths: string[]) =>
+  paths.map((path) => `mkdir -p "$(dirname '${path}')" && echo 1 >>'${path}'`).join(" && ");
 const deployAll = async (host, ...names: string[]) => {
   for (const name of names) await host.deploy(await host.pack(name));
 };
@@ -40,6 +42,118 @@ testHost(
     }
   },
 );
+
+testHost("uploads fail a rollout before the build, but not a restart, rollback or catch-up", async (host) => {
+  const [v1, v2] = [await host.pack("v1"), await host.pack("v2")];
+  await host.deploy(v1);
+  await inApp(host, write("media/2027/01/a.jpg", "media/b.jpg", "state.json"));
+  await host.takeLog();
+  const output = await host.refusal(v2);
+  match(output, /^ {2}serf app persist shop media state\.json$/m);
+  match(output, /^ {2}serf app add -disposable=media shop\n {2}serf app add -disposable=state\.json shop$/m);
+  match(output, /without the new files at media and elsewhere, .* -disposable on this host\n$/);
+  equal(await host.deploy(v1), "installed v1\n");
+  deepEqual(await host.takeLog(), []);
+  for (const trigger of ["rollback", "catch-up"]) {
+    match(await host.deploy(v2, trigger), /stay behind in .*: media\/2027\/01\/a\.jpg, /);
+    await host.deploy(v1);
+  }
+  host.disposable = ["state.json"];
+  equal(await persist(host, "media"), "");
+  equal(await host.deploy(v2), "installed v2\n");
+  equal(await inApp(host, "cat media/b.jpg"), "1");
+});
+
+testHost("a refusal never suggests a directory whose link would hide files of the version", async (host) => {
+  const edit = write("storage/.keep", "public/app.css", "public/img/logo.png", "var/cache/compiled");
+  await host.deploy(await host.pack("v1", { edit }));
+  const uploads = write("storage/ab/cd/key", "public/uploads/1/a", "public/img/b");
+  await inApp(
+    host,
+    `${uploads}; ${database("storage/a.db")}; ${database("db/b.db")}; ${write("db/b.db-wal")}`,
+  );
+  const output = await host.refusal(await host.pack("v2"));
+  match(output, /^ {2}serf app persist shop db\/b\.db public\/img\/b public\/uploads storage$/m);
+  match(output, /^Don't persist a directory that also has files from the archive/m);
+  host.disposable = ["db", "public", "storage"];
+  await inApp(host, write("var/files/c"));
+  match(await host.refusal(await host.pack("v2")), /persist shop var\/files$/m);
+});
+
+testHost("files that are not data are only named and rescued", async (host) => {
+  await deployAll(host, "v1");
+  const paths = [
+    "a/b.log",
+    "a/b.log.2027-01-08.gz",
+    "run/a.pid",
+    "a.lock",
+    "nohup.out",
+    "core.7",
+    ".next/trace",
+  ];
+  await inApp(host, `${write("name", ...paths)}; touch empty`);
+  match(await host.deploy(await host.pack("v2")), /stay behind .* and 6 more\n$/);
+  await inApp(host, `rm ../built-files; ${write("upload")}`);
+  match(await host.deploy(await host.pack("v3")), /stay behind .*upload\n$/);
+  await deployAll(host, "v4", "v5");
+  equal(await host.sh("find rescued/v1 -type f | wc -l; cat rescued/v2/upload"), "9\n1");
+});
+
+testHost(
+  "what `release` writes into a version that has run fails no rollout, but is rescued",
+  async (host) => {
+    const v1 = await host.pack("v1", { procfile: `web: x\nrelease: ${write("static/a.css")}` });
+    await host.deploy(v1, "catch-up");
+    await inApp(host, write("media/a.jpg"));
+    await host.deploy(v1);
+    match(await host.refusal(await host.pack("v2")), /persist shop media$/m);
+    host.disposable = ["media"];
+    await deployAll(host, "v2", "v3", "v4");
+    equal(await host.sh("cd rescued; find . -type f"), "./v1/static/a.css");
+  },
+);
+
+testHost("a database is rescued whole, even if only its file or only its log has changed", async (host) => {
+  const procfile = `web: x\nbuild: ${database("a.db")}; ${database("b.db")}; ${write("b.db-wal")}`;
+  await host.deploy(await host.pack("v1", { procfile }));
+  await inApp(host, `${write("a.db-wal")}; ${database("b.db", "other")}`);
+  for (const name of ["v2", "v3", "v4"]) await host.deploy(await host.pack(name), "catch-up");
+  equal(await host.sh("ls rescued/v1 | xargs"), "a.db a.db-wal b.db b.db-wal");
+});
+
+testHost("paths can be persisted before the first deployment", async (host) => {
+  const paths = ["media/new", "storage", "db/a.sqlite3"];
+  for (const _ of ["first run", "repeat"]) await host.sh(`mkdir -p data; ${declareScript(host.root, paths)}`);
+  equal(await host.sh("wc -l <data/.serf-persisted"), "3");
+  const procfile = "web: x\nrelease: echo row >>db/a.sqlite3 && echo 1 >>media/new/a";
+  await host.deploy(await host.pack("v1", { procfile, edit: write("storage/views/first") }));
+  await inApp(host, write("storage/upload"));
+  await host.deploy(await host.pack("v2", { procfile, edit: write("storage/views/second") }));
+  equal(
+    await inApp(host, "cat db/a.sqlite3 media/new/a storage/upload | xargs; ls storage/views"),
+    "row row 1 1 1\nfirst",
+  );
+});
+
+testHost("undoing a move keeps what was written since, and what was persisted before", async (host) => {
+  await deployAll(host, "v1");
+  await inApp(
+    host,
+    `${database("a.db", "old")}; ${write("a.db-wal", "storage/upload", "storage/inner", "media/a")}`,
+  );
+  equal(await persist(host, "storage/inner"), "");
+  for (const [path, file] of [["a.db", "a.db-wal"], ["media", "media/b"], ["storage", "storage/later"]]) {
+    const { probe, move, undo } = persistScripts(host.root, path);
+    const probed = await host.sh(`true; ${probe}`);
+    await host.sh(`true; ${move}`);
+    await host.sh(write(`data/${file}`));
+    await host.sh(`true; ${undo(probed)}`);
+  }
+  equal(await inApp(host, "find . -type l"), "./storage/inner");
+  equal(await inApp(host, "cat a.db-wal media/* storage/* | wc -l; tail -c 3 a.db"), "7\nold");
+  equal(await host.sh("cat data/.serf-persisted; ls data"), "storage/inner\nstorage");
+  for (const path of ["a.db", "media", "storage"]) equal(await persist(host, path), "");
+});
 
 testHost("a database from the archive or the build counts only once it has changed", async (host) => {
   const files = {
@@ -97,7 +211,7 @@ testHost(
     echo 4 >old; touch -d 2001-01-01 old; echo 5 >000003.log; chmod 0 logs`,
     );
     match(
-      await host.deploy(await host.pack("v2")),
+      await host.deploy(await host.pack("v2"), "rollback"),
       /: -n, uploads\/000003\.log, uploads\/caf.* and \d more\n$/,
     );
     await deployAll(host, "v3", "v4");
@@ -106,7 +220,7 @@ testHost(
 
     await host.deploy(await host.pack("v1", { env: "A=1" }));
     await inApp(host, "echo 6 >./-n");
-    for (const name of ["v5", "v6", "v7"]) await host.deploy(await host.pack(name, { env: "" }));
+    for (const name of ["v5", "v6", "v7"]) await host.deploy(await host.pack(name, { env: "" }), "catch-up");
     equal(await host.sh("cat rescued/*/-n | sort | xargs"), "3 6");
   },
 );
@@ -114,7 +228,8 @@ testHost(
 testHost("a version is kept if its files cannot be moved aside", async (host) => {
   await deployAll(host, "v1");
   await inApp(host, "echo 1 >upload; touch ../../../rescued");
-  await deployAll(host, "v2", "v3", "v4");
+  await host.deploy(await host.pack("v2"), "catch-up");
+  await deployAll(host, "v3", "v4");
   equal(await host.sh("cat versions/1/app/upload"), "1");
 });
 
@@ -183,7 +298,7 @@ testHost("a rollout does not go back to the outdated copy of a persisted file", 
 
   await host.sh("mv data/db.json data/db.json.old");
   equal(await persist(host, "db.json"), "");
-  await inApp(host, "echo other >db.json.backup");
+  await inApp(host, "echo other >db.json.lock");
   await host.deploy(v2);
   equal(await inApp(host, "cat db.json"), "new");
 });

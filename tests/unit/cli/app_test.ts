@@ -38,6 +38,8 @@ Deno.test("serf app add explains invalid arguments in one line", async () => {
       ["shop", "web", "-disposable=/var/cache.db"],
       /^Invalid path .* relative to the application's directory/,
     ],
+    [["shop", "web", "-persist=/srv"], /^Invalid path /],
+    [["shop", "web", "-persist="], /^-persist needs a directory\. .*\.serf-persisted/],
     [["shop", "web", "-disposable=a/../../b"], /^Invalid path /],
     [["shop", "web", "release"], /^Leave out release/],
     [["shop", "web", "web=80"], /^The process web is listed twice/],
