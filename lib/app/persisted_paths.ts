@@ -137,10 +137,12 @@ if ${hadSource}; then
 else rm "$source"
 fi
 ${wasListed} || { { grep -vxF -e "$path" -e "$path/" "$list" || test $? = 1; } >"$list.new"; mv "$list.new" "$list"; }
-# A path inside this one may have been persisted earlier.
-while IFS= read -r inner; do
-  inner=\${inner%/}
-  case $inner in "$path"/*) rm -rf "$source\${inner#"$path"}"; ln -s "$target\${inner#"$path"}" "$source\${inner#"$path"}" ;; esac
+# A path inside this one may have been persisted earlier. Behind a link, rm would delete the data itself.
+while IFS= read -r line; do
+  case $line in "$path"/?*) inner=\${line#"$path"}; inner=\${inner%/} ;; *) continue ;; esac
+  test -e "$source$inner" && test "$(realpath "$source$inner")" = "$source$inner" || continue
+  rm -rf "$source$inner"
+  ln -s "$target$inner" "$source$inner"
 done <"$list"
 sync --file-system "$list" "$(dirname "$source")"
 if ${hadSource && !hadTarget}; then

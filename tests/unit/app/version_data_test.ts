@@ -155,6 +155,16 @@ testHost("undoing a move keeps what was written since, and what was persisted be
   for (const path of ["a.db", "media", "storage"]) equal(await persist(host, path), "");
 });
 
+testHost("undoing a move deletes nothing behind the link of a path inside it", async (host) => {
+  await host.sh(`mkdir -p data; ${declareScript(host.root, ["a/b", "a/b/c"])}`);
+  await deployAll(host, "v1");
+  await inApp(host, write("a/b/c/upload"));
+  const { probe, move, undo } = persistScripts(host.root, "a");
+  const probed = await host.sh(`true; ${probe}`);
+  for (const script of [move, undo(probed)]) await host.sh(`true; ${script}`);
+  equal(await inApp(host, "find . -type l; cat a/b/c/upload"), "./a/b\n1");
+});
+
 testHost("a database from the archive or the build counts only once it has changed", async (host) => {
   const files = {
     procfile: `web: x\nworker: x\nbuild: ${database("built.db")}`,
