@@ -11,7 +11,7 @@ import { copy, prepare, Reader } from "./tutorial_hosts.ts";
 const ROLLOUT = "cd /root; serf rollout -observe=0";
 const PROCFILE = `build: echo build $(cat index.html) >>"$DATA_DIR/runs"
 release: echo release $(cat index.html) $PASSWORD >>"$DATA_DIR/runs"
-${WEB.replace(":", ": echo $PASSWORD >password; exec")}${WORKER}`;
+${WEB.replace(":", ': ln -sf "$DATA_DIR/password" .; echo $PASSWORD >password; exec')}${WORKER}`;
 const MOTD = { command: "cat >>/var/lib/serf/motd", events: ["user:motd"], retained: true };
 /** Prints the version and the secret that the host serves. */
 const SERVED =
