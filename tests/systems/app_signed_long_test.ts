@@ -10,7 +10,9 @@ const [TURN_ON, SIGN, SEND_SIGNATURE, SIGN_VARIABLE, SEND_VARIABLE, CI_COMMAND, 
 ).filter(({ text }) => text.startsWith("# "));
 const ADD = "serf app add shop web=8080/health";
 const ROLLOUT = "cd /root; serf rollout -retain -observe=0";
-const PROCFILE = `build: echo built >>"$DATA_DIR/builds"\n${WEB.replace(":", ": echo $WORD >health; exec")}`;
+const PROCFILE = `build: echo built >>"$DATA_DIR/builds"\n${
+  WEB.replace(":", ': ln -sf "$DATA_DIR/health" .; echo $WORD >health; exec')
+}`;
 const SERVED =
   "for page in index.html health; do busybox wget -qO- http://127.0.0.1:8080/$page; echo; done | xargs";
 
