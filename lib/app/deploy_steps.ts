@@ -135,7 +135,7 @@ function isUrgent({ trigger }: Deployment): boolean {
 function checkSecrets(deployment: Deployment, versions: Versions): void {
   if (deployment.hasEnv || isUrgent(deployment) || !versions.running?.hasEnv) return;
   throw new AppError(
-    "This version has no .env, but the running version has one. Add -keep-files to keep it, or send a new one (even empty) with -file=.env",
+    "This version has no .env, but the running version has one. Omit -drop=.env, or send a new one (even empty) with -file=.env",
   );
 }
 

@@ -137,7 +137,7 @@ export class Deployments implements RunAdmitter {
     return {
       ...awaited.length > 0 && { awaitedFiles: awaited.slice(0, 16) },
       ...failures.length > 0 && { failedRuns: failures },
-      ...pendingCatchUps(this.#host, this.#state),
+      ...pendingCatchUps(this.#host, this.#state, this.#deployer.missedSecrets),
       deployed: versions,
       ...installations.length > 0 && { installations },
       ...unhandled.length > 0 && { unhandled },

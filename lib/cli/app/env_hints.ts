@@ -39,5 +39,5 @@ export function noteIgnoredInput(ui: Ui, app: string): void {
 
 function sendFileAdvice(app: string): string {
   return "To replace all variables with those in a file, run: " +
-    `serf rollout -retain -auto-rollback -keep-files -file=.env=FILE ${app} VERSION`;
+    `serf rollout -auto-rollback -file=.env=FILE ${app} VERSION`;
 }

@@ -63,7 +63,7 @@ export class Deployer {
     installs: (handler, request) => this.#state.installs(handler, request),
     beforeHandlers: ({ name }) => this.monitor.stopWaiting(name),
   };
-  readonly #missedSecrets: MissedSecrets;
+  readonly missedSecrets: MissedSecrets;
   readonly #timer = new Timer(() => this.review());
   /** The earliest time at which the catch-up to each value may start. */
   readonly #notBeforeMs = new WeakMap<RetainedEntry, number>();
@@ -81,7 +81,7 @@ export class Deployer {
     this.#state = state;
     this.explanations = new Explanations(clock, services);
     this.monitor = new PostRunMonitor(host, state, this.explanations);
-    this.#missedSecrets = new MissedSecrets(host, state, {
+    this.missedSecrets = new MissedSecrets(host, state, {
       isBusy: (name) => this.#isBusy(name),
       rerun: (request) => this.#runCatchUp(request, drainedBy(state.retainedHandlersOf(request.name))),
       onChecked: () => this.review(),
@@ -102,7 +102,7 @@ export class Deployer {
     const { cluster: { roster }, clock, retained, records, handlers } = this.#host;
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
-    this.#missedSecrets.review(
+    this.missedSecrets.review(
       retained.isKnown && records.isSaved ? retained.table.values.map(({ name }) => name) : [],
     );
     this.#host.files.review((value) => this.#needsFiles(value));
@@ -204,7 +204,7 @@ export class Deployer {
   close(): void {
     this.#isClosed = true;
     this.monitor.stopWaiting();
-    this.#missedSecrets.review([]);
+    this.missedSecrets.review([]);
     this.#host.clock.disarm(this.#timer);
     for (const run of this.#state.runs.all) run.close();
   }
@@ -287,7 +287,7 @@ export class Deployer {
       const targets = drainedBy(handlers);
       const hold = targets.length === 0
         ? "none"
-        : this.#isStarting && this.#missedSecrets.isUnchecked(name) && !this.#isBusy(name)
+        : this.#isStarting && this.missedSecrets.isUnchecked(name) && !this.#isBusy(name)
         ? "held"
         : holdOf(handlers, this.#state.deploymentStateOf(name), this.#isStarting && !files.isOverdue(value));
       return hold === "none"

@@ -30,6 +30,8 @@ interface Watch {
    */
   isDue: boolean;
   isChecked: boolean;
+  /** True while the host reruns its version, or is about to ask again whether it must. */
+  isPending: boolean;
 }
 
 export class MissedSecrets {
@@ -47,6 +49,12 @@ export class MissedSecrets {
   /** True until the host has asked for the first time whether the secrets that it uses are current. */
   isUnchecked(name: string): boolean {
     return this.#watches.get(name)?.isChecked === false && this.#host.files.secrets.log.has(name);
+  }
+
+  /** True while the host may still be running with a secret that it is about to replace. */
+  isPending(name: string): boolean {
+    const isPending = this.#watches.get(name)?.isPending === true && !isAlone(this.#host.cluster.roster);
+    return isPending || this.isUnchecked(name);
   }
 
   /** @param names the events that have a retained value. Call this whenever they or the handlers change. */
@@ -67,6 +75,7 @@ export class MissedSecrets {
         timer: new Timer(() => void this.#check(name, watch)),
         isDue: true,
         isChecked: false,
+        isPending: false,
       };
       this.#watches.set(name, watch);
       clock.arm(watch.timer, 0);
@@ -100,12 +109,15 @@ export class MissedSecrets {
       ...last.files ? { files: last.files.id } : { hasNoFiles: true },
     });
     watch.isDue &&= hasRun && (!isSettled || isAlone(this.#host.cluster.roster));
+    watch.isPending = Boolean(rerun);
     if (!watch.isChecked) {
       watch.isChecked = true;
       this.#owner.onChecked();
     }
     await rerun;
     const isSoon = watch.isDue && !choice?.awaited.length;
+    // An agent that is alone may reach its cluster before the next check.
+    watch.isPending = isSoon && choice !== undefined && files.secrets.log.has(name);
     if (isWatched()) clock.arm(watch.timer, isSoon ? RETRY_MS : CHECK_MS);
   }
 }

@@ -31,3 +31,15 @@ Deno.test("an only host that is restored without its records installs the retain
   await play(site, "up p1", "p1=v2[a2+E2] exit 0");
   equal(host.runs.length, count + 1);
 });
+
+Deno.test("a host that returns with an old secret reports a pending catch-up until it has the new one", async () => {
+  // The canary keeps the rotation from renewing the retained value.
+  const site = await Site.play("hosts p1 p2 s1; v1 R app=a1 env=E1; v2 app=a2 @S; down p2; v1 env=E2 @P");
+  const host = site.world.host("p2");
+  const reportsPending = async () =>
+    JSON.parse((await site.type(["status", "-format=json"], "p2")).output).pendingCatchUps !== undefined;
+  host.start();
+  await site.world.pass(200);
+  while (await reportsPending()) await site.world.pass(100);
+  equal(site.state, "p1=v1[a1+E2] p2=v1[a1+E2] s1=v2[a2+E1]");
+});
