@@ -10,8 +10,9 @@
  * ```
  * The first command prints the output of each step, and what runs after it. The second plays all sequences of three
  * operations, and the third random ones of up to eight. Both print the shortest `--examples` of each kind of violation.
- * The fourth plays random sequences on hosts with secrets of their own, and checks only which files they get. With
- * `--released`, it plays them on the last release.
+ * The fourth plays random sequences on groups of hosts with their own secrets. tests/lab/rollouts/secrets has their
+ * notation and their checker. To see one, pass it as in the first command; it begins with `hosts`. With `--released`,
+ * these sequences run on the last release.
  *
  * `--save FILE` appends each verdict to the file and skips sequences that are already in it, so a run can be resumed.
  * `--summary` only reads that file. `--family` chooses `plain`, `retained`, `files`, `retained-files` or `groups`. With
@@ -20,10 +21,9 @@
  * The exit code is 1 after a violation, or if too many rollbacks refuse.
  */
 import { parseArgs } from "node:util";
-import { FileChecker } from "../../tests/lab/rollouts/sequences/file_checker.ts";
-import { playFileSequence } from "../../tests/lab/rollouts/sequences/file_sequence.ts";
+import { playRandomSequence } from "../../tests/lab/rollouts/secrets/random_sequence.ts";
+import { Trial } from "../../tests/lab/rollouts/secrets/trial.ts";
 import { loadOldExecutable } from "../../tests/lab/rollouts/world/old_executable.ts";
-import type { Executable } from "../../tests/lab/rollouts/world/program.ts";
 import { parseSeed } from "../support/arguments.ts";
 import { actText } from "../../tests/lab/rollouts/sequences/act.ts";
 import { FAMILIES, type Family } from "../../tests/lab/rollouts/sequences/operations.ts";
@@ -56,7 +56,14 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 
+const old = values.released ? { old: await loadOldExecutable() } : {};
+
 async function show(sequence: string): Promise<boolean> {
+  if (sequence.startsWith("hosts ")) {
+    const { story, violations } = await Trial.play(sequence, old);
+    console.log(story.join("\n"));
+    return violations.length === 0;
+  }
   const { violations } = await runTrial([sequence], {
     hosts: values.hosts.split(" "),
     ignoresAdvice: true,
@@ -97,8 +104,7 @@ async function* verdicts(): AsyncGenerator<Verdict> {
     left--;
     yield* await withAdvice(randomSequence(seed), attempt);
   }
-  const executable = values.released ? await loadOldExecutable() : undefined;
-  for (let i = 0; i < Number(values.files ?? 0); i++) yield await fileVerdict(from + i, executable);
+  for (let i = 0; i < Number(values.files ?? 0); i++) yield await fileVerdict(from + i);
   if (values.all === undefined) return;
   const [number = 1, count = 1] = values.shard.split("/").map(Number);
   for (const family of FAMILIES.filter(isChosen)) {
@@ -106,25 +112,19 @@ async function* verdicts(): AsyncGenerator<Verdict> {
   }
 }
 
-async function fileVerdict(seed: number, executable: Executable | undefined): Promise<Verdict> {
-  const checker = new FileChecker();
-  const acts = await playFileSequence(seed, executable);
-  if (acts[0]!.exitCode !== 0) throw new Error(`The first rollout failed: ${actText(acts[0]!)}`);
-  const found = acts.map((act) => checker.judge(act));
-  const length = found.findIndex((texts) => texts.length > 0) + 1 || acts.length;
-  return {
-    played: acts.slice(0, length).map(({ step }) => step.text).join("; "),
-    length,
-    violations: found[length - 1]!.map((text) => ({ kind: "13 file", text })),
-    refusals: {},
-    openAdvice: [],
-  };
+async function fileVerdict(seed: number): Promise<Verdict> {
+  const { played, violations } = await playRandomSequence(seed, old);
+  return { played: played.join("; "), length: played.length, violations, refusals: {}, openAdvice: [] };
 }
 
 async function search(): Promise<boolean> {
   const tally = new Tally();
   for await (const verdict of verdicts()) {
     tally.add(verdict);
+    const [violation] = verdict.violations;
+    if (violation && !values.summary) {
+      console.error(`'${verdict.played}': ${violation.kind}: ${violation.text}`);
+    }
     if (tally.sequences % 500 === 0 && !values.summary) console.error(tally.summary);
   }
   console.log([...tally.violationLines(Number(values.examples)), tally.summary].join("\n"));

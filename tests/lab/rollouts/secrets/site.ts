@@ -7,7 +7,7 @@
  * - `ev v1`: an event. `appenv p1 E2`: `serf app env` on `p1`. `restart`: `serf app restart`.
  * - `down p1`, `up p1` (which also adds a new host), `lose p1` (an empty disk), `retag s1 P`, `prune p1`.
  * - `handler nokey`: no `secrets` key. `handler key` lists the file `key`, and `handler signed` requires `serf.sig`.
- * - `paste`: runs the commands that the last command suggested.
+ * - `paste`: runs the commands that the last command suggested. `serf rollback shop`: runs one such command.
  * - `upgrade p1 p2`, `downgrade p1`: changes the agents' version. Without names, on all hosts and the leader.
  *
  * Options: `@P` (a tag), `@shop` (a tag of all hosts), `@p1,p2` (`-node`), the keys of {@linkcode FLAGS}, `drop=NAME`,
@@ -113,6 +113,7 @@ export class Site {
     else if (head === "handler") this.#configure(words);
     else if (head === "upgrade" || head === "downgrade") await this.#install(head, named);
     else if (head === "paste") await this.#paste();
+    else if (head === "serf") await this.#typeSuggested(words);
     else await this.#command(head, words);
     await this.settle();
   }
@@ -197,9 +198,13 @@ export class Site {
   async #paste(): Promise<void> {
     const { output } = this.last;
     for (const words of adviceIn(output)) {
-      this.commands.push(await this.type([words[0]!, "-observe=0s", ...words.slice(1)]));
+      await this.#typeSuggested(words);
       await this.settle();
     }
+  }
+
+  async #typeSuggested(words: readonly string[]): Promise<void> {
+    this.commands.push(await this.type(words.toSpliced(1, 0, "-observe=0s")));
   }
 
   async #command(head: string, words: readonly string[]): Promise<void> {

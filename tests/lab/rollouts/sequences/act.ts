@@ -63,6 +63,19 @@ export function hasFiles({ app, env }: Version): boolean {
   return (app ?? env) !== undefined;
 }
 
+/** The same step, as if no handler had got `.env`. */
+export function withoutSecrets(act: Act): Act {
+  const strip = ({ payload, app }: Version): Version => (
+    { payload, app, env: undefined, text: app === undefined ? payload : `${payload}(${app})` }
+  );
+  const stripAll = (state: FleetState): FleetState =>
+    new Map(
+      Array.from(state, ([name, host]) => [name, { ...host, version: host.version && strip(host.version) }]),
+    );
+  const runs = act.runs.map((run) => ({ ...run, version: strip(run.version) }));
+  return { ...act, runs, before: stripAll(act.before), after: stripAll(act.after) };
+}
+
 export function liveHosts(state: FleetState): [string, HostState][] {
   return [...state].filter(([, { isUp }]) => isUp);
 }

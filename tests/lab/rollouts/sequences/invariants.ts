@@ -1,7 +1,8 @@
 /**
  * What an operator expects of every sequence, whatever the product's rules are. Each function judges one step by the
- * steps before it, and yields a text for each violation.
+ * steps before it, and yields a text for each violation. They see only versions, and file_checker.ts judges the secrets.
  */
+import type { Violation } from "../secrets/checker.ts";
 import {
   type Act,
   adviceOf,
@@ -12,6 +13,7 @@ import {
   liveHosts,
   partsOf,
   type Version,
+  withoutSecrets,
 } from "./act.ts";
 import { FileChecker } from "./file_checker.ts";
 import { isOrder, type Order } from "./notation.ts";
@@ -28,27 +30,28 @@ const NO_SAFE_CHOICE = /Earlier versions: .+ on .+\. Serf cannot suggest one/;
 /** A host keeps the files of this many versions that worked. */
 const KEPT_SETS = 3;
 
-export interface Violation {
-  /** The name of the invariant. */
-  readonly kind: string;
-  readonly text: string;
-}
-
 export class Judge {
   readonly #past = new Past();
   readonly #files = new FileChecker();
 
   /** Call it for each step, in their order. */
   judge(act: Act): Violation[] {
+    return [...this.#judgeVersions(withoutSecrets(act)), ...this.#files.judge(act)];
+  }
+
+  #judgeVersions(act: Act): Violation[] {
     const { step } = act;
     const past = this.#past;
+    if (past.isAboutSecret(act)) {
+      past.addRotation(act);
+      return [...changesVersion(act)].map((text) => ({ kind: "13 rotation", text }));
+    }
     const violations = isOrder(step)
       ? Object.entries(INVARIANTS).flatMap(([kind, find]) =>
         [...find(act, step, past)].map((text) => ({ kind, text }))
       )
       : [...catchesUpWithTakenBack(act, past)].map((text) => ({ kind: "1 catch-up", text }));
     for (const text of spreadsOthersVersion(act, past)) violations.push({ kind: "10 left-out", text });
-    for (const text of this.#files.judge(act)) violations.push({ kind: "13 file", text });
     past.add(act);
     return violations;
   }
@@ -63,7 +66,6 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
   "4 wrong-version": undoesWithWrongVersion,
   "5 no-change": succeedsWithoutChange,
   "6 other-code": runsOtherCode,
-  "7 secret": bringsWrongSecret,
   "7 reverted": revertsNewerFile,
   "8 refused": refusesTheUsual,
   "9 named": missesNamedVersion,
@@ -121,15 +123,10 @@ function* catchesUpWithTakenBack({ runs, step }: Act, past: Past): Findings {
  * 2. It passes over no version that has worked and is not marked bad. A suggestion names one version for all hosts, so it
  * may pass over one that is wrong for any of them, and over those that the user did not ask for.
  */
-function* passesOver(act: Act, order: Order, past: Past): Findings {
+function* passesOver(act: Act, _order: Order, past: Past): Findings {
   if (!isPlainRollback(act) && !act.isPasted) return;
   for (const { host, version } of act.runs) {
-    // With -keep-files, the version stands for those that differ only in the separately updated files.
-    const isReplaced = ({ payload, app }: Version) =>
-      order.flags.includes("-keep-files") && payload === version.payload &&
-      (app === version.app || keepsUpdatedApp(order, version, past));
     const worked = past.workedOn(host).filter(({ payload }) => isUnasked(act) || payload === act.named)
-      .filter((each) => !isReplaced(each))
       .map(({ text }) => text);
     // A rollback has named it again, and it has failed on every host that tried.
     const hasFailedAgain = (text: string) => {
@@ -261,13 +258,12 @@ function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
  * selects together with it. It may keep a code with which it has worked on that host, and a rollback may
  * restore a version that has run before.
  */
-function* runsOtherCode(act: Act, order: Order, past: Past): Findings {
+function* runsOtherCode(act: Act, _order: Order, past: Past): Findings {
   const { forward, back } = partsOf(act);
   for (const { host, version } of [...forward, ...back.filter((run) => !past.hasRun(run.version))]) {
     if (past.workedOn(host).some(({ payload, app }) => payload === version.payload && app === version.app)) {
       continue;
     }
-    if (keepsUpdatedApp(order, version, past)) continue;
     const codesSentTo = (hosts: readonly string[]) =>
       [...past.acts, act].filter((each) =>
         !isRefused(each) && each.selected.some((name) => hosts.includes(name))
@@ -283,51 +279,14 @@ function* runsOtherCode(act: Act, order: Order, past: Past): Findings {
   }
 }
 
-/**
- * The product doesn't know which file is the secret. If `app` has only been replaced under an unchanged payload since
- * the restored version, that was a separate update, and `serf rollback -keep-files` keeps it.
- */
-function keepsUpdatedApp({ kind, flags }: Order, { payload, app }: Version, { acts }: Past): boolean {
-  if (kind !== "rollback" || !flags.includes("-keep-files")) return false;
-  const since = acts.findLastIndex((act) =>
-    partsOf(act).forward.some(({ version }) => version.payload === payload)
-  );
-  const sending = acts.slice(since + 1).filter(({ step, runs }) =>
-    isOrder(step) && step.app && runs.length > 0
-  );
-  const codesOn = (hosts: Act["before"]) => Array.from(hosts.values(), ({ version }) => version?.app);
-  // A change counts only if the update was built on it, even through other changes, or it is still on a host.
-  const bases = [app];
-  for (const { step, before } of sending.toReversed()) {
-    if (bases.includes((step as Order).app)) bases.push(...codesOn(before));
-  }
-  const lasting = [...bases, ...codesOn(acts.at(-1)!.after)];
-  const changes = sending.filter(({ step }) => lasting.includes((step as Order).app));
-  const isUpdate = ({ step, selected, before }: Act) =>
-    selected.some((host) => before.get(host)!.version?.payload === (step as Order).payload);
-  return changes.some(({ step }) => (step as Order).app === app) && changes.every(isUpdate);
-}
-
-/** 7. `-keep-files` brings no replaced secret back, and gives no host a secret that was sent only to other hosts. */
-function* bringsWrongSecret(act: Act, order: Order, past: Past): Findings {
-  if (!order.flags.includes("-keep-files") || order.env !== undefined) return;
-  for (const { host, version: { env } } of partsOf(act).forward) {
-    if (env === undefined || env === act.before.get(host)!.version?.env) continue;
-    if (past.replacedSecrets.has(env)) yield `${host} gets the replaced secret ${env}`;
-    if (!past.secretsSent.has(env, host)) yield `${host} gets the secret ${env} of other hosts`;
-  }
-}
-
-/** 7. `-keep-files` never replaces a file that a host has with an older one. */
+/** 7. `-keep-files` never replaces a host's code with older code, unless that is the payload's own. */
 function* revertsNewerFile(act: Act, order: Order, past: Past): Findings {
-  if (!order.flags.includes("-keep-files")) return;
+  if (!order.flags.includes("-keep-files") || order.app !== undefined) return;
   for (const { host, version } of partsOf(act).forward) {
     const had = act.before.get(host)!.version;
-    for (const file of ["app", "env"] as const) {
-      if (order[file] !== undefined || had?.[file] === undefined) continue;
-      if (past.sentAt(file, version[file]) < past.sentAt(file, had[file])) {
-        yield `${host} goes from ${had.text} to ${version.text}, with an older ${file}`;
-      }
+    if (had?.app === undefined || past.hasRun(version)) continue;
+    if (past.sentAt(version.app) < past.sentAt(had.app)) {
+      yield `${host} goes from ${had.text} to ${version.text}, with older code`;
     }
   }
 }
@@ -405,6 +364,14 @@ function* breaksAnotherHost(act: Act, order: Order, past: Past): Findings {
     ) {
       yield `${text} breaks ${host} too`;
     }
+  }
+}
+
+/** 13. Rolling back a change of the secret changes no working host's version. */
+function* changesVersion({ runs, before }: Act): Findings {
+  for (const { host, version: { text } } of runs) {
+    const { isWorking, version: had } = before.get(host)!;
+    if (isWorking && had !== undefined && had.text !== text) yield `${host} goes from ${had.text} to ${text}`;
   }
 }
 

@@ -57,13 +57,11 @@ export class Past {
   readonly leftBehind = new HostSets();
   /** The hosts that a rollback has taken off a version, and on which that has not worked again. */
   readonly takenOff = new HostSets();
-  /** By the content of the file `env`: the hosts that were selected when it was sent. */
-  readonly secretsSent = new HostSets();
   /** By the text of a version: the hosts that it was meant for, and the members that a selection left out. */
   readonly #meantFor = new HostSets();
   readonly #passedBy = new HostSets();
-  /** The secrets that a successful rollout to all hosts has replaced, and that no rollback has restored. */
-  readonly replacedSecrets = new Set<string>();
+  /** The hosts that each command selected, if it only changed their secret, or changed their version. */
+  readonly #turns: { readonly scope: readonly string[]; readonly isRotation: boolean }[] = [];
   /** The versions that a host has begun by a command, in place of another good version. */
   readonly #changes: Change[] = [];
   /** By the text of a version: the selected hosts of its successful rollouts. */
@@ -88,7 +86,7 @@ export class Past {
   fileSetsAfter(text: string, host: string): number {
     const worked = this.workedOn(host);
     const later = worked.slice(worked.findLastIndex((each) => each.text === text) + 1);
-    return new Set(later.filter(hasFiles).map(({ app, env }) => `${app} ${env}`)).size;
+    return new Set(later.filter(hasFiles).map(({ app }) => app)).size;
   }
 
   /** The last version that has worked on a host, and that no rollback has taken back there. */
@@ -101,9 +99,29 @@ export class Past {
     return this.#passedBy.has(text, host) && !this.#meantFor.has(text, host);
   }
 
-  /** The number of the step that has first sent a file with this content. */
-  sentAt(file: "app" | "env", content: string | undefined): number {
-    return this.acts.findIndex(({ step }) => isOrder(step) && step[file] === content);
+  /** The number of the step that first sent this code. */
+  sentAt(app: string | undefined): number {
+    return this.acts.findIndex(({ step }) => isOrder(step) && step.app === app);
+  }
+
+  /** True for a rollout that changes only the secret, and for a plain rollback if that was the last change. */
+  isAboutSecret(act: Act): boolean {
+    const { step, selected, runs, before } = act;
+    if (step.kind === "rollback") {
+      const last = this.#turns.findLast(({ scope }) =>
+        scope.some((host) => host === ALL || selected.includes(host))
+      );
+      return step.payload === undefined && last?.isRotation === true;
+    }
+    return step.kind === "rollout" && step.env !== undefined && runs.length > 0 &&
+      runs.every(({ host, version: { text } }) =>
+        before.get(host)!.version?.text === text && this.lastGoodOn(host)?.text === text
+      );
+  }
+
+  /** Later commands must treat the versions as if the secret had never changed. */
+  addRotation(act: Act): void {
+    if (act.step.kind === "rollout") this.#turns.push({ scope: scopeOf(act, act.step), isRotation: true });
   }
 
   /** True if the host was already broken when the last series of rollbacks first ran on it. */
@@ -129,17 +147,9 @@ export class Past {
   }
 
   /** The number of the step that has first rolled the version out, even if no host has begun it then. */
-  rankOf({ text, payload, app }: Version): number {
+  rankOf({ text, payload }: Version): number {
     const begun = this.acts.findIndex((act) => partsOf(act).forward[0]?.version.text === text);
     if (begun >= 0) return begun;
-    // `serf rollback -keep-files` makes a version from the last one with this payload and code.
-    const isBase = (act: Act) =>
-      partsOf(act).forward.some(({ version }) => version.payload === payload && version.app === app);
-    const made = this.acts.findIndex(({ step, runs }) =>
-      step.kind === "rollback" && step.flags.includes("-keep-files") && runs[0]?.version.text === text
-    );
-    const base = this.acts.slice(0, made < 0 ? undefined : made).findLastIndex(isBase);
-    if (base >= 0) return base;
     return this.acts.findIndex(({ step }) => step.kind === "rollout" && step.payload === payload);
   }
 
@@ -171,7 +181,6 @@ export class Past {
       if (left !== undefined && left.text !== version.text && !isForward) {
         this.takenOff.add(left.text, [host]);
       }
-      this.replacedSecrets.delete(version.env ?? "");
     }
     const [first, ...others] = liveHosts(after).map(([, state]) =>
       state.isWorking ? state.version : undefined
@@ -187,7 +196,6 @@ export class Past {
     const earlier = this.canaries.filter((canary) => canary.payload === payload);
     if (hasSelection(order)) this.canaries = [...earlier, { payload, before }];
     else if (act.runs.length > 0) this.canaries = [];
-    if (order.env !== undefined) this.secretsSent.add(order.env, scopeOf(act, order));
     if (version === undefined) return;
     this.#meantFor.add(version.text, order.flags.includes("-retain") ? [ALL] : scopeOf(act, order));
     this.#passedBy.add(version.text, [...before.keys()].filter((host) => !act.selected.includes(host)));
@@ -198,6 +206,7 @@ export class Past {
       this.rankOf(before.get(host)!.version ?? version) < this.rankOf(version);
     if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text && !isCatchUp(host))) {
       this.#changes.push({ version, scope: scopeOf(act, order), isUndone: false });
+      this.#turns.push({ scope: scopeOf(act, order), isRotation: false });
     }
     if (back.length > 0) this.#setUndone(act.selected, true);
     if (exitCode !== 1) this.succeeded.add(version.text, scopeOf(act, order));
@@ -206,10 +215,6 @@ export class Past {
     const isRepair = act.selected.every((host) => this.lastGoodOn(host)?.text === version.text);
     if (exitCode === 1 && version.text !== this.#common?.text && !isRepair) {
       this.markedBad.add(version.text, scopeOf(act, order));
-    }
-    if (exitCode === 0 && !hasSelection(order)) {
-      for (const { env } of this.versions) if (env !== undefined) this.replacedSecrets.add(env);
-      this.replacedSecrets.delete(version.env ?? "");
     }
   }
 
@@ -238,6 +243,7 @@ export class Past {
     }
     const named = act.runs[0]?.version ?? this.#present(act, order.payload.split("@")[0]!);
     if (named === undefined) return;
+    this.#turns.push({ scope, isRotation: false });
     if (named.payload === act.named && !hasFiles(named)) this.#meantFor.add(named.text, scope);
     const since = this.acts.slice(this.rankOf(named)).flatMap((each) => isOrder(each.step) ? each.runs : []);
     for (const { version } of since) this.leftBehind.add(version.text, scope);

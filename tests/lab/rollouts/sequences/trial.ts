@@ -1,6 +1,7 @@
 /** Plays one sequence of operations before the judge. */
+import type { Violation } from "../secrets/checker.ts";
 import { type Act, adviceOf, type HostState, isRefused } from "./act.ts";
-import { Judge, type Violation } from "./invariants.ts";
+import { Judge } from "./invariants.ts";
 import { parseSequence, parseStep, type Step } from "./notation.ts";
 import { Player } from "./player.ts";
 
