@@ -13,7 +13,12 @@
  */
 import { parseArgs } from "node:util";
 import { Month, type MonthResult } from "../../tests/lab/rollouts/months/month.ts";
-import { obstacleLines, summaryOf, violationsOf } from "../../tests/lab/rollouts/months/tally.ts";
+import {
+  newRefusalLines,
+  obstacleLines,
+  summaryOf,
+  violationsOf,
+} from "../../tests/lab/rollouts/months/tally.ts";
 import { loadOldExecutable } from "../../tests/lab/rollouts/world/old_executable.ts";
 
 async function main(): Promise<boolean> {
@@ -36,7 +41,9 @@ async function main(): Promise<boolean> {
   for (let seed = from; seed < from + count; seed++) {
     ours.push(await new Month(seed, { versionsKept, log }).play());
     for (const line of obstacleLines(ours.at(-1)!)) console.log(line);
-    if (executable !== undefined) released.push(await new Month(seed, { executable }).play());
+    if (executable === undefined) continue;
+    released.push(await new Month(seed, { executable }).play());
+    for (const line of newRefusalLines(ours.at(-1)!, released.at(-1)!)) console.log(line);
   }
   const violations = ours.flatMap((month, index) => violationsOf(month, released[index]));
   for (const violation of violations) console.log(`VIOLATION ${violation}`);

@@ -1,6 +1,6 @@
 import { Dice } from "../../lab/rollouts/dice.ts";
 import { Month } from "../../lab/rollouts/months/month.ts";
-import { fullRollout, Referee } from "../../lab/rollouts/months/referee.ts";
+import { fullRollouts, Referee } from "../../lab/rollouts/months/referee.ts";
 import { Site } from "../../lab/rollouts/months/site.ts";
 import { obstacleLines, violationsOf } from "../../lab/rollouts/months/tally.ts";
 import { deepEqual, match } from "../../support/assert.ts";
@@ -15,7 +15,7 @@ Deno.test("The referee finds a wrong secret, a refusal without advice, and a new
   const referee = new Referee(site);
   const goal = { payload: "v1", env: "prod" };
   await site.start();
-  await referee.run({ line: fullRollout({ ...goal, env: "stage" }), goal });
+  await referee.run({ line: fullRollouts({ ...goal, env: "stage" })[0], goal });
   await referee.run({ line: "rollout -batch=0 shop v1", goal });
   const month = { seed: 1, crashes: [], ...referee };
   match(violationsOf(month).join(), /w1 got v1\(v1,stage\).*command 1 did not do.*command 2 does not say/);

@@ -1,9 +1,10 @@
-/** One seed of the checker for rollouts with files: random sets, lost senders, damaged and full disks, and rest. */
+/** One seed of the checker for rollouts with files: random versions and secrets, lost senders, damaged and full disks, and rest. */
 import { RESERVE_BYTES } from "../../../lib/transfer/piece_store.ts";
 import { Dice } from "./dice.ts";
 import { healNetwork, hostFaults, networkFaults } from "./faults.ts";
 import { handlerOf, Verdicts } from "./judge/facts.ts";
 import { type Build, FileRules } from "./judge/file_rules.ts";
+import { SECRET_NAMES, SecretRules, type Send } from "./judge/secret_rules.ts";
 import type { Actions } from "./operator.ts";
 import { LIMITS } from "./plan.ts";
 import type { Outcome } from "./run.ts";
@@ -18,7 +19,8 @@ const STEPS = 12;
 const PAUSES_MS = [100, 300, 500, 800, 1_200, 3_000, 8_000, 15_000, 70_000];
 /** Each file has pieces of its own, so small files make a transfer of several pieces too. */
 const SIZES = [0, 1, 300, 300, 5_000, 5_000, 5_000, 600_000];
-const NAMES = ["app", "config", "key"];
+const NAMES = ["app", "config", "data"];
+const GROUPS = ["a", "b"];
 const PAYLOADS = ["v1", "v2", "v3"];
 /** Longer than the minute for which a run, a booting host and a forgotten offer wait. */
 const REST_MS = 100_000;
@@ -31,32 +33,46 @@ export class FileRun {
   readonly #dropDice: Dice;
   readonly #rules: FileRules;
   readonly #builds: Build[] = [];
+  /** Separate, so that secrets and tags don't change the other steps of a seed. */
+  readonly #secretDice: Dice;
+  /** The name of this fleet's secret, if it has one. */
+  readonly #secret: string | undefined;
+  readonly #secretRules: SecretRules;
+  readonly #sends: Send[] = [];
 
   /** @param oldExecutable the program of all hosts, if it is not this one. */
   constructor(readonly seed: number, readonly oldExecutable?: Executable) {
     this.#dice = new Dice(seed, "files");
     this.#dropDice = new Dice(seed, "drops");
-    this.world = new World(drawFleet(this.#dice), seed);
+    this.#secretDice = new Dice(seed, "secrets");
+    // The last release has no `secrets` key.
+    const names = oldExecutable ? [".env"] : SECRET_NAMES;
+    this.#secret = this.#secretDice.oneIn(5) ? undefined : this.#secretDice.pick(names);
+    this.world = new World(drawFleet(this.#dice, oldExecutable ? undefined : names.slice(1)), seed);
     if (oldExecutable !== undefined) this.world.hosts.forEach((host) => host.installOld(oldExecutable));
     this.#rules = new FileRules(this.world, this.#builds, this.#verdicts);
+    this.#secretRules = new SecretRules(this.world, this.#sends, this.#verdicts);
   }
 
   async play(): Promise<Outcome> {
     const { world, seed } = this;
     try {
       await world.start();
-      await world.finish(this.#send(world.hosts[0]!, "v1", "-retain -batch=100%"));
+      await world.finish(this.#send(world.hosts[0]!, "v1", "-retain -batch=100%", { hasSecret: true }));
       for (let step = 0; step < STEPS; step++) {
         await this.#act(this.#dice.pick(world.hosts));
         await world.pass(this.#dice.pick(PAUSES_MS));
+        if (this.#secret !== undefined && this.#secretDice.oneIn(3)) await this.#changeSecrets();
       }
       await this.#endFaults();
       this.#rules.judgeAtRest();
+      this.#secretRules.judgeAtRest();
       await this.#deployAndGoBack();
     } catch (error) {
       this.#verdicts.noteError(error, world.nowMs);
     }
     this.#rules.judge();
+    this.#secretRules.judge();
     return { seed, breaches: this.#verdicts.breaches, counts: this.#verdicts.counts };
   }
 
@@ -68,7 +84,12 @@ export class FileRun {
    * Rolls out a new set. Some of its files are those of the previous one. With `-keep-files`, it names only two.
    * @param isCareful false if the operator may forget `-drop`.
    */
-  #send(host: Host, payload: string, flags: string, isCareful = false): Command {
+  #send(
+    host: Host,
+    payload: string,
+    flags: string,
+    { isCareful = false, hasSecret = this.#secretDice.oneIn(5) } = {},
+  ): Command {
     const dice = this.#dice;
     const number = this.#builds.length + 1;
     const earlier = [...this.#builds.at(-1)?.files ?? []].filter(([name]) =>
@@ -82,14 +103,54 @@ export class FileRun {
       (isCareful || !this.#dropDice.oneIn(6));
     const fileFlags = [
       ...files.keys().map((name) => `-file=${number}/${name}`),
-      ...NAMES.filter((name) => drops && !files.has(name)).map((name) => `-drop=${name}`),
+      ...NAMES.filter((name) => drops && !files.has(name) && this.#isInUse(name)).map((name) => `-drop=${name}`),
     ].join(" ");
-    const command = this.world.type(
-      host,
-      `rollout ${fileFlags} ${flags} -observe=0s ${LIMITS} deploy ${payload}`,
-    );
+    const command = this.#rollOut(host, payload, `${fileFlags} ${flags}`, hasSecret);
     this.#builds.push({ number, payload, files, command });
     return command;
+  }
+
+  /** `-drop` is refused for a file that no host has. */
+  #isInUse(name: string): boolean {
+    return this.#live.some(({ runs, image }) => {
+      const own = runs.filter((run) => run.image === image);
+      return (own.findLast(({ outcome }) => outcome === "ok") ?? own.at(-1))?.files?.has(name);
+    });
+  }
+
+  #rollOut(host: Host, payload: string, flags: string, hasSecret: boolean): Command {
+    const type = (all: string) =>
+      this.world.type(host, `rollout ${all} -observe=0s ${LIMITS} deploy ${payload}`);
+    if (!hasSecret || this.#secret === undefined) return type(flags);
+    const number = this.#sends.length + 1;
+    const [path, content] = [`s${number}/${this.#secret}`, `SECRET=${number}\n`];
+    host.largeFiles.inputs.set(path, new TextEncoder().encode(content));
+    const command = type(`${flags} -file=${path}`);
+    this.#sends.push({ content, command });
+    return command;
+  }
+
+  /** Rotates a secret under the payload that a host runs, or moves that host to another group. */
+  async #changeSecrets(): Promise<void> {
+    const dice = this.#secretDice;
+    const host = dice.pick(this.world.hosts);
+    const payload = host.runs.findLast(({ outcome, image }) => outcome === "ok" && image === host.image)
+      ?.payload;
+    if (!host.isUp || payload === undefined) return;
+    const group = `-tag=group=^${host.spec.tags!["group"]}$`;
+    const flags = [group, group, `${group} -auto-rollback`, `-node=${host.name}`, this.#allGroups];
+    const isRetagged = dice.oneIn(5);
+    this.#verdicts.count(`action ${isRetagged ? "retags" : "rotates a secret"}`);
+    if (isRetagged) {
+      const tags = { group: GROUPS.find((each) => each !== host.spec.tags!["group"])! };
+      this.world.tell(host.name, `* moves to group ${tags.group}`);
+      host.reconfigure({ tags });
+    } else this.#rollOut(host, payload, dice.pick(flags) + (this.oldExecutable ? " -keep-files" : ""), true);
+    await this.world.pass(dice.pick(PAUSES_MS));
+  }
+
+  get #allGroups(): string {
+    return this.oldExecutable ? "-retain" : "-all-groups";
   }
 
   #drawContent(): Uint8Array {
@@ -199,11 +260,18 @@ export class FileRun {
     const follow = async (command: Command, build: Build) => {
       await world.finish(command);
       await world.pass(8_000);
-      this.#rules.judgeArrival(command, build, targets);
+      this.#judgeArrival(command, build, targets);
     };
-    await follow(this.#send(sender, "good", "-retain", true), this.#builds.at(-1)!);
+    const first = this.#send(sender, "good", `-retain ${this.#allGroups}`, {
+      isCareful: true,
+      hasSecret: true,
+    });
+    await follow(first, this.#builds.at(-1)!);
     const flags = this.#dice.pick(["-retain -skip-current", "-retain -skip-current -keep-files"]);
-    await follow(this.#send(sender, "good", flags, true), this.#builds.at(-1)!);
+    await follow(
+      this.#send(sender, "good", flags, { isCareful: true, hasSecret: false }),
+      this.#builds.at(-1)!,
+    );
     const rollback = world.type(this.#dice.pick(this.#live), "rollback -observe=0s deploy");
     await follow(rollback, this.#builds.at(-2)!);
     const [fresh, holder] = targets.filter((host) => host !== sender);
@@ -213,16 +281,22 @@ export class FileRun {
     await world.pass(10_000);
     fresh!.start();
     await world.pass(30_000);
-    this.#rules.judgeArrival(rollback, this.#builds.at(-2)!, [fresh!]);
+    this.#judgeArrival(rollback, this.#builds.at(-2)!, [fresh!]);
+  }
+
+  #judgeArrival(command: Command, build: Build, hosts: readonly Host[]): void {
+    this.#rules.judgeArrival(command, build, hosts);
+    if (this.#secret !== undefined) this.#secretRules.judgeArrival(this.#sends.at(-1)!, hosts);
   }
 }
 
 /** All but the first two hosts can be late, take the payload alone, or be no target. */
-function drawFleet(dice: Dice): HostSpec[] {
-  const handler = { ...DEPLOY, files: true, ...dice.oneIn(2) && { retries: 2 } };
+function drawFleet(dice: Dice, secrets: readonly string[] | undefined): HostSpec[] {
+  const handler = { ...DEPLOY, files: true, ...secrets && { secrets }, ...dice.oneIn(2) && { retries: 2 } };
   return Array.from({ length: dice.pick([2, 3, 4, 4, 5, 6]) }, (_, index) => ({
     name: `h${index + 1}`,
     copies: [WEB],
+    tags: { group: GROUPS[index % GROUPS.length]! },
     handlers: index < 2 ? [handler] : dice.pick([[handler], [handler], [handler], [DEPLOY], []]),
     isLate: index > 1 && dice.oneIn(5),
   }));

@@ -1,10 +1,11 @@
-/** What must be true of the files that handlers get, and of those that hosts keep. */
+/** What must be true of the versions that handlers get, and of those that hosts keep. See also secret_rules.ts. */
 import { Buffer } from "node:buffer";
 import type { Command } from "../world/command.ts";
 import type { Host, Run } from "../world/host.ts";
 import type { World } from "../world/world.ts";
 import { GOSSIP_MS, handlerOf, isCalm, type Verdicts } from "./facts.ts";
 import { deploymentsOf } from "./rest_rules.ts";
+import { SECRET_NAMES } from "./secret_rules.ts";
 
 /** The present set, the retained one, and two good ones. */
 const KEPT_MAX = 4;
@@ -16,7 +17,7 @@ const NOTICED = {
   "noticed: lost files": /no live member has/,
 };
 
-/** The files that an operator has sent with a command. The file `number` has the number. `-keep-files` adds others. */
+/** The files that a command sent, without a secret. The file `number` has the number. `-keep-files` adds others. */
 export interface Build {
   readonly number: number;
   readonly payload: string;
@@ -30,7 +31,6 @@ export class FileRules {
   judge(): void {
     const { world, verdicts } = this;
     for (const run of world.runs) this.#files(run);
-    for (const host of world.hosts) this.#changes(host);
     for (const command of world.rollouts) this.#drain(command);
     for (const crash of world.crashes) verdicts.expect("crash", false, world.nowMs, crash);
     const story = world.timeline(true);
@@ -79,7 +79,7 @@ export class FileRules {
         const expected = new Map([...this.builds[number - 2]!.files, ...named]);
         this.#expect(
           "keep",
-          areEqual(last?.files ?? new Map(), expected),
+          areEqual(codeOf(last), expected),
           `${host.name} has kept other files after ${label}`,
         );
       }
@@ -94,7 +94,7 @@ export class FileRules {
     const expect = (holds: boolean, text: string) =>
       this.verdicts.expect("files", holds, startMs, `run #${number} ${text}`);
     if (!handler.files) return expect(files === undefined, "has got files without asking for them");
-    if (files?.size === 0 && this.#mayGoBackWithoutFiles(run)) return;
+    if (codeOf(run).size === 0 && this.#mayGoBackWithoutFiles(run)) return;
     const build = this.#buildOf(run);
     const named = this.builds.find(({ command }) => command.hasFollowed(run));
     expect(build !== undefined, `has got a wrong or partial set: ${[...files?.keys() ?? []]}`);
@@ -102,58 +102,6 @@ export class FileRules {
     expect(build.payload === payload, `has the payload ${payload}, but the files of ${build.payload}`);
     expect((named ?? build) === build, `of ${named?.command.label} has got the set ${build.number}`);
     if (build.command.has("keep-files")) this.#keptFiles(run, build);
-  }
-
-  /** A host replaces, adds or removes a file only if a command meant that change for it. */
-  #changes(host: Host): void {
-    for (const run of host.runs.filter(({ files }) => files?.size)) {
-      const earlier = runsBefore(run);
-      const had = earlier.at(-1)?.files ?? new Map();
-      const names = had.size === 0 ? [] : [...new Set([...had.keys(), ...run.files!.keys()])];
-      for (const name of names.filter((each) => !isSame(had.get(each), run.files!.get(each)))) {
-        const text = `run #${run.number} changes the file ${name}, which nobody meant for ${host.name}`;
-        this.verdicts.expect("meant", this.#isMeant(run, name, earlier), run.startMs, text);
-      }
-    }
-  }
-
-  #isMeant(run: Run, name: string, earlier: readonly Run[]): boolean {
-    const { host, payload, startMs } = run;
-    const content = run.files!.get(name);
-    const selects = (command: Command) =>
-      command.startMs <= startMs && (!command.hasSelection || command.values("node").includes(host.name));
-    const hasNamed = ({ command, files }: Build) =>
-      selects(command) &&
-      (content ? isEqual(files.get(name), content) : command.values("drop").includes(name));
-    // A command whose leader was lost has no result. One that failed counts if a later one repeats its payload.
-    const counts = ({ command }: Build) =>
-      command.hasFollowed(run) || !command.results.some(({ text }) => /FAILED/.test(text)) ||
-      command.payload === payload;
-    if (this.builds.some((build) => hasNamed(build) && counts(build))) return true;
-    const commands = this.world.commands.filter((command) => command.startMs <= startMs);
-    const mayGoBack = commands.some((command) => command.isRollback || command.has("auto-rollback"));
-    const reuses = commands.some((command) =>
-      selects(command) && command.payload === payload && command.values("file").length === 0
-    );
-    const hadIt = earlier.some(({ files }) => isSame(files?.get(name), content));
-    if (hadIt && (mayGoBack || reuses || earlier.at(-1)!.outcome !== "ok")) return true;
-    const wasForAll = this.builds.some((build) =>
-      !build.command.hasSelection && this.#buildOf(run) === build
-    );
-    if (mayGoBack && wasForAll) return true;
-    // A promotion: another host had the same file as this one, before its first run with this payload or since.
-    const own = [earlier.at(-1), earlier.findLast(({ outcome }) => outcome === "ok")].map((each) =>
-      each?.files?.get(name)
-    );
-    return commands.some((command) =>
-      selects(command) && !command.isRollback && command.values("file").length === 0
-    ) &&
-      this.world.runs.some((other) =>
-        other.host !== host && other.startMs < startMs && isSame(other.files?.get(name), content) &&
-        runsBefore(other).some((each) =>
-          each.payload !== other.payload && own.some((had) => isSame(each.files?.get(name), had))
-        )
-      );
   }
 
   /**
@@ -170,9 +118,11 @@ export class FileRules {
         `run #${run.number} of ${build.command.label} ${text}`,
       );
     const first = world.runs.find((each) => this.#buildOf(each) === build)!;
-    if (first !== run) return expect(areEqual(run.files!, first.files!), `differs from run #${first.number}`);
-    const fits = ({ files = new Map() }: Pick<Run, "files">) =>
-      areEqual(run.files!, new Map([...files, ...build.files]));
+    if (first !== run) {
+      return expect(areEqual(codeOf(run), codeOf(first)), `differs from run #${first.number}`);
+    }
+    const fits = (base: Pick<Run, "files">) =>
+      areEqual(codeOf(run), new Map([...codeOf(base), ...build.files]));
     const successes = world.runs.filter(({ handler, outcome, endMs }) =>
       handler.files && outcome === "ok" && endMs <= run.startMs
     );
@@ -183,7 +133,7 @@ export class FileRules {
     const isAlone = build.command.values("node").length > 0 ||
       build.command.startMs - builtMs < GOSSIP_MS ||
       world.hosts.every((host) => host === run.host || !host.up.at(build.command.startMs));
-    const hasNoBase = run.files!.size === build.files.size && isAlone && isNewHost;
+    const hasNoBase = codeOf(run).size === build.files.size && isAlone && isNewHost;
     expect(
       hasNoBase || successes.length === 0 || [...successes, ...this.#unprovenBases(run, build)].some(fits),
       "has kept the files of no earlier success",
@@ -246,9 +196,10 @@ export class FileRules {
     }
   }
 
-  #buildOf({ files }: Run): Build | undefined {
-    return this.builds.find((build) =>
-      files !== undefined && (build.command.has("keep-files") ? includes : areEqual)(files, build.files)
+  #buildOf(run: Run): Build | undefined {
+    const code = codeOf(run);
+    return this.builds.find(({ command, files }) =>
+      (command.has("keep-files") ? includes : areEqual)(code, files)
     );
   }
 
@@ -269,12 +220,7 @@ function isEqual(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean 
   return a !== undefined && b !== undefined && Buffer.compare(a, b) === 0;
 }
 
-function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
-  return a === b || isEqual(a, b);
-}
-
-/** The host's earlier runs with files, since it was last built. */
-function runsBefore({ host, number, startMs }: Run): Run[] {
-  const builtMs = host.buildsMs.findLast((ms) => ms <= startMs)!;
-  return host.runs.filter((each) => each.files && each.number < number && each.startMs >= builtMs);
+/** The files of the run's version. */
+function codeOf(run: Pick<Run, "files"> | undefined): Build["files"] {
+  return new Map([...run?.files ?? []].filter(([name]) => !SECRET_NAMES.includes(name)));
 }

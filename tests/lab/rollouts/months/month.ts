@@ -4,19 +4,30 @@
  */
 import { Dice } from "../dice.ts";
 import { GOOD, type Release } from "../world/application.ts";
-import { fullRollout, Referee, type Verdict, type Version, type Wish } from "./referee.ts";
-import { type Mishap, NAME, Site, type SiteOptions, ZONES } from "./site.ts";
+import type { Host } from "../world/host.ts";
+import { fullRollouts, Referee, type Verdict, type Version, type Wish } from "./referee.ts";
+import { type Mishap, NAME, Site, type SiteOptions, zoneOf, ZONES } from "./site.ts";
 
 const WORKING_DAYS = 21;
 
-/** The first team uses the SSH job from deploy.md. Each of the others differs from it in one way. */
-const CI = { sendsFiles: true, autoRollback: true, autoscales: false, deploysByZone: false };
+/** The first team uses the SSH job from 2.0.0's deploy.md. Each of the others differs from it in one or two ways. */
+const CI = {
+  sendsFiles: true,
+  autoRollback: true,
+  autoscales: false,
+  deploysByZone: false,
+  keepsFiles: true,
+  hasZoneSecrets: false,
+};
 const TEAMS = [
   CI,
   { ...CI, autoscales: true },
   { ...CI, sendsFiles: false },
   { ...CI, autoRollback: false },
   { ...CI, deploysByZone: true },
+  { ...CI, keepsFiles: false, hasZoneSecrets: true },
+  { ...CI, keepsFiles: false, hasZoneSecrets: true, autoscales: true },
+  { ...CI, keepsFiles: false },
 ];
 
 export interface MonthResult {
@@ -39,17 +50,26 @@ export class Month {
 
   constructor(seed: number, options: SiteOptions) {
     this.#seed = seed;
-    this.#team = TEAMS[seed % TEAMS.length]!;
+    const team = TEAMS[seed % TEAMS.length]!;
+    // On the last release, every team needs -keep-files.
+    this.#team = { ...team, keepsFiles: team.keepsFiles || options.executable !== undefined };
     this.#dice = new Dice(seed, "month");
     this.#site = new Site(seed, this.#dice, this.#team.sendsFiles, options);
     this.#referee = new Referee(this.#site, options.log);
-    this.#current = { payload: "", env: this.#team.sendsFiles ? "e1" : undefined };
+    const zoneEnvs = team.hasZoneSecrets
+      ? Object.fromEntries(ZONES.map((zone) => [zone, `${zone}1`]))
+      : undefined;
+    this.#current = { payload: "", env: team.sendsFiles ? "e1" : undefined, zoneEnvs };
   }
 
   async play(days = WORKING_DAYS): Promise<MonthResult> {
     await this.#site.start();
     const first = this.#build();
-    await this.#moveTo(first, fullRollout(first));
+    const lines = fullRollouts(first);
+    for (const [index, line] of lines.slice(0, -1).entries()) {
+      await this.#referee.run({ line, goal: first, hosts: this.#hostsIn(ZONES[index]!) });
+    }
+    await this.#moveTo(first, lines.at(-1)!);
     for (let day = 0; day < days; day++) {
       await this.#site.beginDay();
       for (let tasks = this.#dice.pick([1, 2, 3]); tasks > 0; tasks--) {
@@ -65,8 +85,16 @@ export class Month {
   async #doTask(): Promise<void> {
     const files = Number(this.#team.sendsFiles);
     const failures = { brokenBuild: 7, unhealthy: 5, flakyHost: 3, cancelled: 2 };
+    const retag = this.#team.hasZoneSecrets ? 3 : 0;
     switch (
-      this.#dice.weighted({ release: 68, canary: 8, secret: 4 * files, restart: 3 * files, ...failures })
+      this.#dice.weighted({
+        release: 68,
+        canary: 8,
+        secret: 4 * files,
+        restart: 3 * files,
+        retag,
+        ...failures,
+      })
     ) {
       case "release":
         return await this.#ship();
@@ -75,7 +103,12 @@ export class Month {
       case "secret":
         return await this.#rotateSecret();
       case "restart":
-        return await this.#moveTo(this.#current, `rollout -keep-files ${NAME} ${this.#current.payload}`);
+        return await this.#moveTo(
+          this.#current,
+          `rollout ${this.#keepFlag} ${NAME} ${this.#current.payload}`,
+        );
+      case "retag":
+        return await this.#moveHost();
       case "brokenBuild":
         return await this.#failJob(this.#build(), { buildFails: true });
       case "unhealthy":
@@ -94,7 +127,7 @@ export class Month {
   async #ship(version = this.#build()): Promise<void> {
     if (!this.#team.deploysByZone) return await this.#moveTo(version, this.#job(version));
     for (const zone of ZONES) {
-      const hosts = this.#site.live.filter(({ spec }) => spec.tags!["zone"] === zone);
+      const hosts = this.#hostsIn(zone);
       const line = this.#rollout(version, `-tag=zone=^${zone}$ -auto-rollback`);
       if (hosts.length > 0) await this.#run({ line, goal: version, hosts });
     }
@@ -117,17 +150,34 @@ export class Month {
     });
   }
 
-  async #rotateSecret(): Promise<void> {
-    const { payload } = this.#current;
-    const lineFor = (env: string) =>
-      `rollout ${this.#releaseFlags} -keep-files env=${env} ${NAME} ${payload}`;
+  /** @param canary a host that keeps its own payload. */
+  async #rotateSecret(canary?: Version["canary"]): Promise<void> {
+    const current = this.#current;
+    const { payload, zoneEnvs } = current;
+    const zone = zoneEnvs && (canary ? zoneOf(canary.host) : this.#dice.pick(ZONES));
+    const flags = zone ? `-auto-rollback -tag=zone=^${zone}$` : this.#releaseFlags;
+    const lineFor = (env: string) => `rollout ${flags} ${this.#keepFlag} .env=${env} ${NAME} ${payload}`;
+    const withSecret = (env: string) =>
+      zone ? { ...current, zoneEnvs: { ...zoneEnvs, [zone]: env } } : { ...current, env };
     const env = `e${++this.#secrets}`;
-    if (this.#dice.percent(15)) {
-      const failing = { payload, env: `${env}-typo` };
-      const goal = this.#team.autoRollback && this.#site.canary === undefined ? this.#current : undefined;
-      await this.#run({ line: lineFor(failing.env), goal, failing, mishap: { failingRun: 0 } });
+    if (this.#dice.percent(15) && canary === undefined) {
+      const [failing, line] = [withSecret(`${env}-typo`), lineFor(`${env}-typo`)];
+      const goal = this.#team.autoRollback ? current : undefined;
+      await this.#run({ line, goal, failing, mishap: { failingRun: 0 } });
     }
-    await this.#moveTo({ payload, env }, lineFor(env));
+    this.#current = withSecret(env);
+    await this.#run({ line: lineFor(env), goal: { ...this.#current, ...canary && { canary } } });
+  }
+
+  /** The next rollout gives the host the secret of its new zone. */
+  async #moveHost(): Promise<void> {
+    const [host] = this.#site.spareHosts(true);
+    if (host === undefined) return;
+    await this.#site.moveToOtherZone(host);
+    await this.#moveTo(
+      this.#current,
+      `rollout -skip-current ${this.#keepFlag} ${NAME} ${this.#current.payload}`,
+    );
   }
 
   async #tryCanary(): Promise<void> {
@@ -144,7 +194,11 @@ export class Month {
     });
     if (end === "promoted") await this.#promote(versions.at(-1)!);
     if (end === "overtaken") await this.#ship();
-    if (end === "secret") await this.#rotateSecret();
+    if (end === "secret") {
+      const { payload } = versions.at(-1)!;
+      await this.#rotateSecret({ host, payload });
+      await this.#promote({ ...this.#current, payload });
+    }
     if (end === "abandoned") {
       const words = versions.length > 1
         ? `${NAME} ${this.#current.payload}`
@@ -178,7 +232,7 @@ export class Month {
     const isNamed = this.#current !== bad || this.#dice.percent(25);
     // The team wants the old code, but not a secret that it has replaced.
     await this.#moveTo(
-      { ...good, env: this.#current.env },
+      { ...this.#current, payload: good.payload },
       isNamed ? `rollback ${NAME} ${good.payload}` : `rollback ${NAME}`,
     );
   }
@@ -194,14 +248,22 @@ export class Month {
 
   async #run(wish: Wish): Promise<void> {
     await this.#referee.run(wish);
-    await this.#site.churn(this.#team.autoscales);
+    await this.#site.churn(this.#team.autoscales, this.#team.hasZoneSecrets);
     this.#referee.judgeCatchUps();
   }
 
   #build(flaws: Partial<Release> = {}): Version {
     const payload = `v${++this.#builds}`;
     this.#site.world.releases.set(payload, { ...GOOD, runMs: 100, startMs: 0, ...flaws });
-    return { payload, env: this.#current.env };
+    return { ...this.#current, payload };
+  }
+
+  #hostsIn(zone: string): Host[] {
+    return this.#site.live.filter((host) => zoneOf(host) === zone);
+  }
+
+  get #keepFlag(): string {
+    return this.#team.keepsFiles ? "-keep-files" : "";
   }
 
   get #releaseFlags(): string {
@@ -215,6 +277,8 @@ export class Month {
   }
 
   #rollout({ payload }: Version, flags: string): string {
-    return `rollout ${flags}${this.#team.sendsFiles ? ` -keep-files app=${payload}` : ""} ${NAME} ${payload}`;
+    return `rollout ${flags}${
+      this.#team.sendsFiles ? ` ${this.#keepFlag} app=${payload}` : ""
+    } ${NAME} ${payload}`;
   }
 }

@@ -1,7 +1,7 @@
 /** Runs a team's commands, and compares what the hosts really installed with what the team wanted. */
-import { adviceOf } from "../sequences/act.ts";
+import { adviceIn, hasAdvice } from "../secrets/site.ts";
 import type { Host } from "../world/host.ts";
-import { installedBy, type Mishap, NAME, type Reply, servedBy, type Site } from "./site.ts";
+import { installedBy, type Mishap, NAME, type Reply, servedBy, type Site, zoneOf } from "./site.ts";
 
 /** The members hear of a result in the first time, and a host that is behind catches up in the second. */
 const SETTLE_MS = 400;
@@ -11,6 +11,10 @@ const CATCH_UP_MS = 12_000;
 export interface Version {
   readonly payload: string;
   readonly env: string | undefined;
+  /** The secret of each zone, if they differ. It replaces `env`. */
+  readonly zoneEnvs?: Readonly<Record<string, string>> | undefined;
+  /** A host that has another payload. */
+  readonly canary?: { readonly host: Host; readonly payload: string };
 }
 
 export interface Wish {
@@ -57,7 +61,9 @@ export class Referee {
     const reply = await this.#type(line, mishap);
     const isReached = await this.#isReached(wish);
     const didPasteHelp = isReached ? undefined : await this.#paste(reply, wish);
-    if (!isReached && !didPasteHelp && hosts === undefined) await this.#type(fullRollout(goal!));
+    if (!isReached && !didPasteHelp && hosts === undefined) {
+      for (const line of fullRollouts(goal!)) await this.#type(line);
+    }
     this.verdicts.push({
       line,
       result: resultOf(wish, reply, isReached),
@@ -84,16 +90,18 @@ export class Referee {
   #judgeRuns(wantedOn: (host: Host) => (Version | undefined)[]): void {
     const { runs } = this.#site.world;
     for (const run of runs.slice(this.#judgedRuns)) {
-      if (wantedOn(run.host).some((version) => version && textOf(version) === installedBy(run))) continue;
+      if (wantedOn(run.host).some((version) => version && textOf(version, run.host) === installedBy(run))) {
+        continue;
+      }
       this.unwanted.push(`${run.host.name} got ${installedBy(run)} at command ${this.verdicts.length}`);
     }
     this.#judgedRuns = runs.length;
   }
 
   async #paste(reply: Reply, wish: Wish): Promise<boolean | undefined> {
-    const words = adviceOf(reply);
-    if (words === undefined) return undefined;
-    await this.#type(["rollback", ...words].join(" "));
+    const output = reply.output.join("\n");
+    if (!hasAdvice(output)) return undefined;
+    for (const words of adviceIn(output)) await this.#type(words.join(" "));
     return await this.#isReached(wish);
   }
 
@@ -102,7 +110,7 @@ export class Referee {
     await world.pass(SETTLE_MS);
     if (goal === undefined) return true;
     const endMs = world.nowMs + CATCH_UP_MS;
-    const isServed = () => (hosts ?? live).every((host) => servedBy(host) === textOf(goal));
+    const isServed = () => (hosts ?? live).every((host) => servedBy(host) === textOf(goal, host));
     await world.reach(() => isServed() || world.nowMs > endMs);
     return isServed() &&
       (hosts !== undefined || (await this.#site.type(`retained ${NAME}`)).output[0] === goal.payload);
@@ -116,13 +124,18 @@ export class Referee {
   }
 }
 
-/** The command that sends a version with all its files. */
-export function fullRollout({ payload, env }: Version): string {
-  return `rollout -retain ${env === undefined ? "" : `app=${payload} env=${env}`} ${NAME} ${payload}`;
+/** The commands that send a version with all its files. */
+export function fullRollouts({ payload, env, zoneEnvs }: Version): string[] {
+  const line = (flags: string, env: string | undefined) =>
+    `rollout ${flags} ${env === undefined ? "" : `app=${payload} .env=${env}`} ${NAME} ${payload}`;
+  if (zoneEnvs === undefined) return [line("-retain", env)];
+  const zones = Object.entries(zoneEnvs).map(([zone, env]) => line(`-tag=zone=^${zone}$`, env));
+  return [...zones, line("-retain -skip-current", undefined)];
 }
 
-function textOf({ payload, env }: Version): string {
-  return env === undefined ? payload : `${payload}(${payload},${env})`;
+function textOf({ env, zoneEnvs, canary, ...version }: Version, host: Host): string {
+  const { payload } = canary?.host === host ? canary : version;
+  return env === undefined ? payload : `${payload}(${payload},${zoneEnvs?.[zoneOf(host)] ?? env})`;
 }
 
 function resultOf(

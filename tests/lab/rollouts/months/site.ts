@@ -89,14 +89,29 @@ export class Site {
     for (const host of forgotten) await this.#prune(host);
   }
 
+  /** The hosts that may go away. If each zone has its own secret, its last host stays, because it has the only copy. */
+  spareHosts(hasZoneSecrets: boolean): Host[] {
+    const isLast = (host: Host) =>
+      this.live.every((other) => other === host || zoneOf(other) !== zoneOf(host));
+    return this.live.filter((host) => host !== this.canary && !(hasZoneSecrets && isLast(host)));
+  }
+
+  async moveToOtherZone(host: Host): Promise<void> {
+    const zone = ZONES.find((each) => each !== zoneOf(host))!;
+    this.#log?.(`${host.name} moves to zone ${zone}`);
+    host.reconfigure({ tags: { zone } });
+    await this.world.pass(START_MS);
+  }
+
   /** Lets something happen to the hosts, or more often nothing. */
-  async churn(autoscales: boolean): Promise<void> {
+  async churn(autoscales: boolean, hasZoneSecrets: boolean): Promise<void> {
     const dice = this.#dice;
     if (this.#rebooting !== undefined && dice.percent(60)) {
       await this.#boot(this.#rebooting);
       this.#rebooting = undefined;
     }
-    const free = this.live.filter((host) => host !== this.canary);
+    const free = this.spareHosts(hasZoneSecrets);
+    if (free.length === 0) return;
     const host = dice.pick(free);
     const canShrink = this.live.length > HOSTS.least;
     const canGrow = this.live.length + Number(this.#rebooting !== undefined) < HOSTS.most;
@@ -138,10 +153,10 @@ export class Site {
 
   #argsOf(line: string): string[] {
     const args = line.split(/ +/).filter(Boolean).map((word) => {
-      const [, file, content] = /^(app|env)=(.*)/.exec(word) ?? [];
+      const [, file, content] = /^(app|\.env)=(.*)/.exec(word) ?? [];
       if (file === undefined) return word;
-      this.world.hosts[0]!.largeFiles.inputs.set(`${content}/${file}`, new TextEncoder().encode(content));
-      return `-file=${content}/${file}`;
+      this.world.hosts[0]!.largeFiles.inputs.set(file, new TextEncoder().encode(content));
+      return `-file=${file}`;
     });
     return line.startsWith("roll") ? args.toSpliced(1, 0, "-observe=0s", "-wait=30s") : args;
   }
@@ -178,9 +193,13 @@ export class Site {
   }
 }
 
+export function zoneOf({ spec }: Host): string {
+  return spec.tags!["zone"]!;
+}
+
 /** What a handler received, such as `v2`, or `v2(v2,e1)` with the contents of the code and the secret. */
 export function installedBy({ payload, files }: Run): string {
-  const contents = ["app", "env"].map((name) => new TextDecoder().decode(files?.get(name)));
+  const contents = ["app", ".env"].map((name) => new TextDecoder().decode(files?.get(name)));
   return files === undefined ? payload : `${payload}(${contents})`;
 }
 

@@ -5,9 +5,9 @@ import type { Verdict } from "./referee.ts";
 /** A message without a command to paste must name the flag that gets the user further. */
 const NEXT_STEP = /Add -file=|with -file|all files without -keep-files/;
 
-/** A rollback must refuse to revive a secret, which the last release did. */
+/** During a canary, a rotation takes two commands. That is refusal C in files.md. */
 export function isRequiredRefusal({ result, message, didPasteHelp }: Verdict): boolean {
-  return result === "refused" && message.includes("would undo a separate update") && didPasteHelp === true;
+  return result === "refused" && message.includes("To change only the secret") && didPasteHelp === true;
 }
 
 /** @param released the same month on the last release. */
@@ -34,6 +34,15 @@ function violationOf(verdict: Verdict, released: Verdict | undefined): string | 
 export function obstacleLines({ seed, verdicts }: MonthResult): string[] {
   return verdicts.flatMap(({ result, line, message }, index) =>
     result === "right" ? [] : `Month ${seed}, command ${index + 1}, ${result}: serf ${line}\n  ${message}`
+  );
+}
+
+/** The commands that are refused, although they reached their goal on the last release. */
+export function newRefusalLines({ seed, verdicts }: MonthResult, released: MonthResult): string[] {
+  return verdicts.flatMap(({ result, line }, index) =>
+    result === "refused" && released.verdicts[index]?.result === "right"
+      ? `Month ${seed}, command ${index + 1} is a new refusal: serf ${line}`
+      : []
   );
 }
 

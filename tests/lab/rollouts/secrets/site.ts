@@ -34,6 +34,7 @@ const FLAGS: Record<string, string> = {
   ALL: "-all-groups",
   DRY: "-dry-run",
 };
+const ADVICE = /(?:: |`)(serf (?:rollout|rollback) [^`\n]*)/g;
 const PUBLIC_KEY = "AAAAC3Nz";
 const QUIET = { probe_interval: "2s", log_level: "warn", dns_addr: undefined, retry_interval: "1s" };
 /** A host catches up 5 s after it has learned of a value, and then needs its files. */
@@ -307,9 +308,13 @@ export function runText(run: Run | undefined): string {
   return run === undefined ? "none" : `${run.payload}[${[...contentsOf(run.files).values()].join("+")}]`;
 }
 
+export function hasAdvice(output: string): boolean {
+  return output.search(ADVICE) >= 0;
+}
+
 /** The arguments of the last commands that the output suggests. */
 export function adviceIn(output: string): string[][] {
-  const commands = [...output.matchAll(/(?:: |`)(serf (?:rollout|rollback) [^`\n]*)/g)].at(-1)?.[1];
+  const commands = [...output.matchAll(ADVICE)].at(-1)?.[1];
   if (commands === undefined) throw new Error(`No command to paste in: ${output}`);
   return commands.split(" && ").map((line) => line.replaceAll("'", "").split(" ").slice(1));
 }

@@ -2,9 +2,16 @@
 import type { Host, Run as HostRun } from "../world/host.ts";
 import { Checker, type Violation } from "./checker.ts";
 import type { Member, Order, Run } from "./deed.ts";
-import { adviceIn, contentsOf, runText, Site, type SiteOptions, stepsOf, type Typed } from "./site.ts";
-
-const ADVICE = /(?:: |`)serf (?:rollout|rollback) /;
+import {
+  adviceIn,
+  contentsOf,
+  hasAdvice,
+  runText,
+  Site,
+  type SiteOptions,
+  stepsOf,
+  type Typed,
+} from "./site.ts";
 
 export class Trial {
   readonly site: Site;
@@ -47,7 +54,7 @@ export class Trial {
       ...this.#checker.judge({ order, runs, before, after: this.#members() }),
       ...world.crashes.splice(0).map((text) => ({ kind: "crash", text })),
     ];
-    this.hasAdvice = order?.isRefused === true && ADVICE.test(typed!.output);
+    this.hasAdvice = order?.isRefused === true && hasAdvice(typed!.output);
     this.violations.push(...found);
     this.story.push(
       `$ ${text}`,

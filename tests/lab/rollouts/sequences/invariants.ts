@@ -6,7 +6,6 @@ import type { Violation } from "../secrets/checker.ts";
 import {
   type Act,
   adviceOf,
-  hasFiles,
   type HostState,
   isRefused,
   leftBy,
@@ -296,7 +295,11 @@ function* refusesTheUsual(act: Act, order: Order, past: Past): Findings {
   const earlier = past.acts.filter(({ step }) => step.kind !== "down" && step.kind !== "up");
   const isNew = (each: Act) =>
     each.step.kind === "rollout" && each === [...earlier, act].find(hasSamePayload(each));
-  if (isPlainRelease(earlier.at(-1)) && isNew(act) && isRefused(act)) yield "the next roll-out is refused";
+  // One secret for hosts that may have different ones is not a usual rollout.
+  const mayMerge = order.env !== undefined && past.maySecretsDiffer;
+  if (isPlainRelease(earlier.at(-1)) && isNew(act) && isRefused(act) && !mayMerge) {
+    yield "the next roll-out is refused";
+  }
   const [release, next] = [earlier.at(-2), earlier.at(-1)];
   if (!isPlainRollback(act) || hasSelection(order) || !isPlainRelease(release)) return;
   const isUndisturbed = act.runs.every(({ hasSucceeded }) => hasSucceeded) && !order.cannotBuild &&
@@ -329,11 +332,11 @@ function* missesNamedVersion(act: Act, order: Order, past: Past): Findings {
 
 /**
  * 10. No rollback or catch-up gives a host a version that was released only to other hosts while it was a member. A
- * version without files is exempt if the user names it, and in `-auto-rollback`, which invariant 4 judges.
+ * version is exempt if the user names it, and in `-auto-rollback`, which invariant 4 judges.
  */
 function* spreadsOthersVersion(act: Act, past: Past): Findings {
   for (const { host, version } of isOrder(act.step) ? partsOf(act).back : act.runs) {
-    const isExempt = !hasFiles(version) && (act.step.kind === "rollout" || version.payload === act.named);
+    const isExempt = act.step.kind === "rollout" || version.payload === act.named;
     if (!isExempt && past.wasLeftOut(version.text, host)) yield `${host} gets ${version.text} of other hosts`;
   }
 }

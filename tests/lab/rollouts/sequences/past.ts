@@ -68,6 +68,8 @@ export class Past {
   readonly succeeded = new HostSets();
   /** The state before each of the last rollouts, if these brought one payload to selected hosts. */
   canaries: { readonly payload: string; readonly before: FleetState }[] = [];
+  /** True once a secret was sent to selected hosts. */
+  maySecretsDiffer = false;
   readonly #worked = new Map<string, Version[]>();
   /** The last version that has worked on all live hosts at once. */
   #common: Version | undefined;
@@ -121,7 +123,9 @@ export class Past {
 
   /** Later commands must treat the versions as if the secret had never changed. */
   addRotation(act: Act): void {
-    if (act.step.kind === "rollout") this.#turns.push({ scope: scopeOf(act, act.step), isRotation: true });
+    if (act.step.kind !== "rollout") return;
+    this.#turns.push({ scope: scopeOf(act, act.step), isRotation: true });
+    this.maySecretsDiffer ||= hasSelection(act.step);
   }
 
   /** True if the host was already broken when the last series of rollbacks first ran on it. */
@@ -196,6 +200,7 @@ export class Past {
     const earlier = this.canaries.filter((canary) => canary.payload === payload);
     if (hasSelection(order)) this.canaries = [...earlier, { payload, before }];
     else if (act.runs.length > 0) this.canaries = [];
+    this.maySecretsDiffer ||= order.env !== undefined && hasSelection(order);
     if (version === undefined) return;
     this.#meantFor.add(version.text, order.flags.includes("-retain") ? [ALL] : scopeOf(act, order));
     this.#passedBy.add(version.text, [...before.keys()].filter((host) => !act.selected.includes(host)));
@@ -244,7 +249,7 @@ export class Past {
     const named = act.runs[0]?.version ?? this.#present(act, order.payload.split("@")[0]!);
     if (named === undefined) return;
     this.#turns.push({ scope, isRotation: false });
-    if (named.payload === act.named && !hasFiles(named)) this.#meantFor.add(named.text, scope);
+    if (named.payload === act.named) this.#meantFor.add(named.text, scope);
     const since = this.acts.slice(this.rankOf(named)).flatMap((each) => isOrder(each.step) ? each.runs : []);
     for (const { version } of since) this.leftBehind.add(version.text, scope);
     this.#takeBack(this.versions.filter((each) => this.rankOf(each) > this.rankOf(named)), scope);
