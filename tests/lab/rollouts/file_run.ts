@@ -103,7 +103,9 @@ export class FileRun {
       (isCareful || !this.#dropDice.oneIn(6));
     const fileFlags = [
       ...files.keys().map((name) => `-file=${number}/${name}`),
-      ...NAMES.filter((name) => drops && !files.has(name) && this.#isInUse(name)).map((name) => `-drop=${name}`),
+      ...NAMES.filter((name) => drops && !files.has(name) && this.#isInUse(name)).map((name) =>
+        `-drop=${name}`
+      ),
     ].join(" ");
     const command = this.#rollOut(host, payload, `${fileFlags} ${flags}`, hasSecret);
     this.#builds.push({ number, payload, files, command });

@@ -70,7 +70,8 @@ export class SecretRules {
     const isMeant = maySelect(command, host, isInformed ? startMs - CONFUSION_MS : 0, startMs);
     expect("meant", isMeant, `has the secret of ${command.label}, which is for other hosts`);
     const later = this.sends.findLast((each) =>
-      this.#replaces(each, send, run) && this.#knowsOf(each, run) && !this.#mayGoBack(each.command.startMs, run)
+      this.#replaces(each, send, run) && this.#knowsOf(each, run) &&
+      !this.#mayGoBack(each.command.startMs, run)
     );
     const text = `has the secret of ${command.label}, which ${later?.command.label} replaced`;
     expect("replaced", later === undefined, text);

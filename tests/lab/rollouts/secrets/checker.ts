@@ -166,10 +166,10 @@ export class Checker {
     }
   }
 
-  /** A rollback that succeeds leaves no live target on the version or the secret that it was meant to undo. */
+  /** Unless a run fails, a rollback leaves no live target on the version or the secret that it was meant to undo. */
   *#judgeRollback(deed: CommandDeed): Findings {
     const { order, runs, after } = deed;
-    if (!hasSucceeded(order)) return;
+    if (!runs.every(({ isOk }) => isOk) || !hasSucceeded(order) && runs.length === 0) return;
     const rankOf = (payload: string | undefined) =>
       this.#accepted.findIndex((each) => each.order.payload === payload);
     const last = this.#accepted.at(-1);

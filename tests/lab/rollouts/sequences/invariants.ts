@@ -313,14 +313,18 @@ function* refusesTheUsual(act: Act, order: Order, past: Past): Findings {
 function* missesNamedVersion(act: Act, order: Order, past: Past): Findings {
   if (order.kind !== "rollback" || order.payload === undefined) return;
   const payload = order.payload.split("@")[0];
-  for (const { host, version } of act.runs) {
-    if (version.payload !== payload || version.text !== act.runs[0]!.version.text) {
+  // A host that is behind reruns its own version if it has missed a secret.
+  const moves = act.runs.filter(({ host, version }) =>
+    version.payload === payload || version.text !== act.before.get(host)!.version?.text
+  );
+  for (const { host, version } of moves) {
+    if (version.payload !== payload || version.text !== moves[0]!.version.text) {
       yield `${host} gets ${version.text}`;
     }
   }
   if (act.exitCode !== 0) return;
   const hosts = liveHosts(act.after).filter(([host]) => act.selected.includes(host));
-  const named = act.runs[0]?.version ??
+  const named = moves[0]?.version ??
     hosts.map(([, { version }]) => version).findLast((version) => version?.payload === payload);
   if (named === undefined) return yield `no host has ${payload}`;
   for (const [host, { version }] of hosts) {

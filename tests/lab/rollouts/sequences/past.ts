@@ -246,7 +246,9 @@ export class Past {
       this.#setUndone(act.selected, true);
       return;
     }
-    const named = act.runs[0]?.version ?? this.#present(act, order.payload.split("@")[0]!);
+    const [payload] = order.payload.split("@");
+    const named = act.runs.find(({ version }) => version.payload === payload)?.version ??
+      this.#present(act, payload!);
     if (named === undefined) return;
     this.#turns.push({ scope, isRotation: false });
     if (named.payload === act.named) this.#meantFor.add(named.text, scope);
