@@ -1,3 +1,4 @@
+import { Checker } from "../../lab/rollouts/secrets/checker.ts";
 import { playRandomSequence } from "../../lab/rollouts/secrets/random_sequence.ts";
 import { deepEqual } from "../../support/assert.ts";
 import { seeds } from "../../support/size.ts";
@@ -8,3 +9,28 @@ for (const seed of seeds(3, 60)) {
     deepEqual(violations, [], story.join("\n"));
   });
 }
+
+Deno.test("The checker notices a skipped host, and advice that is refused or sends an archive", () => {
+  const run = { host: "p1", payload: "v1", files: new Map([["app", "a1"]]), isOk: true };
+  const hosts = [{ name: "p1", tags: {}, isUp: true, runs: [run] }];
+  const usual = {
+    kind: "rollout",
+    payload: "v1",
+    files: run.files,
+    flags: [],
+    nodes: [],
+    tags: {},
+    exitCode: 0,
+  };
+  const kindsOf = (changes) => {
+    const checker = new Checker();
+    const order = { ...usual, isPasted: false, isRefused: false };
+    checker.judge({ order, runs: [run], before: [{ ...hosts[0], runs: [] }], after: hosts });
+    return checker.judge({ order: { ...order, ...changes }, runs: [], before: hosts, after: hosts })
+      .map(({ kind }) => kind);
+  };
+  deepEqual(kindsOf({}), []);
+  deepEqual(kindsOf({ payload: "v2" }), ["left behind"]);
+  deepEqual(kindsOf({ payload: "v2", isPasted: true, exitCode: 1 }), ["advice"]);
+  deepEqual(kindsOf({ payload: "v0", files: new Map(), isPasted: true, isRefused: true }), ["advice"]);
+});

@@ -77,8 +77,10 @@ export class SecretRules {
     expect("replaced", later === undefined, text);
     const hasFailed = command.exitCode === 1 && command.endMs + CONFUSION_MS < startMs &&
       command.results.some(({ status }) => status === "FAILED") && !command.isRetained;
-    const hasRunIt = host.runs.some((each) => each.startMs < startMs && secretOf(each) === content);
-    if (hasFailed && isInformed) expect("failed", hasRunIt, `has the secret of the failed ${command.label}`);
+    const hasWorked = host.runs.some((each) =>
+      each.startMs < startMs && each.outcome === "ok" && secretOf(each) === content
+    );
+    if (hasFailed && isInformed) expect("failed", hasWorked, `has the secret of the failed ${command.label}`);
   }
 
   /** True if the send followed the earlier one, certainly selects the host, and had succeeded before the run. */

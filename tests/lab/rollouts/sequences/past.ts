@@ -68,7 +68,7 @@ export class Past {
   readonly succeeded = new HostSets();
   /** The state before each of the last rollouts, if these brought one payload to selected hosts. */
   canaries: { readonly payload: string; readonly before: FleetState }[] = [];
-  /** True once a secret was sent to selected hosts. */
+  /** True once a secret was sent to selected hosts, or some were rolled back. */
   maySecretsDiffer = false;
   readonly #worked = new Map<string, Version[]>();
   /** The last version that has worked on all live hosts at once. */
@@ -117,15 +117,16 @@ export class Past {
     }
     return step.kind === "rollout" && step.env !== undefined && runs.length > 0 &&
       runs.every(({ host, version: { text } }) =>
-        before.get(host)!.version?.text === text && this.lastGoodOn(host)?.text === text
+        before.get(host)!.version?.text === text && this.lastGoodOn(host)?.text === text &&
+        !this.markedBad.has(text, host)
       );
   }
 
   /** Later commands must treat the versions as if the secret had never changed. */
   addRotation(act: Act): void {
-    if (act.step.kind !== "rollout") return;
-    this.#turns.push({ scope: scopeOf(act, act.step), isRotation: true });
-    this.maySecretsDiffer ||= hasSelection(act.step);
+    const order = act.step as Order;
+    if (order.kind === "rollout") this.#turns.push({ scope: scopeOf(act, order), isRotation: true });
+    this.maySecretsDiffer ||= hasSelection(order);
   }
 
   /** True if the host was already broken when the last series of rollbacks first ran on it. */
@@ -226,6 +227,7 @@ export class Past {
   #addRollback(act: Act, order: Order): void {
     const [scope, lastChange] = [scopeOf(act, order), this.lastChange(act.selected)?.version];
     if (act.runs.length > 0) this.canaries = [];
+    this.maySecretsDiffer ||= hasSelection(order);
     if (order.payload === undefined) {
       const isAway = ({ text }: Version) =>
         [...act.before.values()].some((host) => !host.isUp && host.version?.text === text);
