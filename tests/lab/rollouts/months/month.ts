@@ -150,13 +150,14 @@ export class Month {
     });
   }
 
-  /** @param canary a host that keeps its own payload. */
+  /** @param canary a host that keeps its own payload, which is promoted afterwards. */
   async #rotateSecret(canary?: Version["canary"]): Promise<void> {
     const current = this.#current;
     const { payload, zoneEnvs } = current;
     const zone = zoneEnvs && (canary ? zoneOf(canary.host) : this.#dice.pick(ZONES));
     const flags = zone ? `-auto-rollback -tag=zone=^${zone}$` : this.#releaseFlags;
-    const lineFor = (env: string) => `rollout ${flags} ${this.#keepFlag} .env=${env} ${NAME} ${payload}`;
+    const lineFor = (env: string, running = payload) =>
+      `rollout ${flags} ${this.#keepFlag} .env=${env} ${NAME} ${running}`;
     const withSecret = (env: string) =>
       zone ? { ...current, zoneEnvs: { ...zoneEnvs, [zone]: env } } : { ...current, env };
     const env = `e${++this.#secrets}`;
@@ -167,6 +168,10 @@ export class Month {
     }
     this.#current = withSecret(env);
     await this.#run({ line: lineFor(env), goal: { ...this.#current, ...canary && { canary } } });
+    if (canary === undefined) return;
+    await this.#promote({ ...this.#current, payload: canary.payload });
+    // The refusal says to send it again, because its commands use -node, which covers no later host.
+    await this.#moveTo(this.#current, lineFor(env, canary.payload));
   }
 
   /** The next rollout gives the host the secret of its new zone. */
@@ -194,11 +199,7 @@ export class Month {
     });
     if (end === "promoted") await this.#promote(versions.at(-1)!);
     if (end === "overtaken") await this.#ship();
-    if (end === "secret") {
-      const { payload } = versions.at(-1)!;
-      await this.#rotateSecret({ host, payload });
-      await this.#promote({ ...this.#current, payload });
-    }
+    if (end === "secret") await this.#rotateSecret({ host, payload: versions.at(-1)!.payload });
     if (end === "abandoned") {
       const words = versions.length > 1
         ? `${NAME} ${this.#current.payload}`
