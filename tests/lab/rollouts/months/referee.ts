@@ -48,6 +48,8 @@ export class Referee {
   /** The last version that was wanted on all hosts, and those that single hosts should have instead. */
   #common: Version | undefined;
   readonly #own = new Map<Host, Version>();
+  /** A version that has reached all live hosts zone by zone, and so replaces the retained one. */
+  #everywhere: Version | undefined;
   #judgedRuns = 0;
 
   constructor(site: Site, log?: (line: string) => void) {
@@ -77,14 +79,16 @@ export class Referee {
         : [hosts?.includes(host) === false ? this.#common : goal]
     );
     if (goal === undefined) return;
-    if (hosts !== undefined) return hosts.forEach((host) => this.#own.set(host, goal));
+    hosts?.forEach((host) => this.#own.set(host, goal));
+    this.#everywhere = this.#site.live.every((host) => this.#own.get(host) === goal) ? goal : undefined;
+    if (hosts !== undefined) return;
     this.#common = goal;
     this.#own.clear();
   }
 
   /** Judges what the hosts installed by themselves since the last command. */
   judgeCatchUps(): void {
-    this.#judgeRuns(() => [this.#common]);
+    this.#judgeRuns(() => [this.#common, this.#everywhere]);
   }
 
   #judgeRuns(wantedOn: (host: Host) => (Version | undefined)[]): void {

@@ -67,9 +67,16 @@ export class Ledger {
 
   #addEdit(deed: CommandDeed): void {
     const { order, before } = deed;
-    const edited = workingRun(before.find(({ name }) => name === order.via)!)?.files.get("env");
-    for (const sent of this.all("env").filter(({ content }) => content === edited)) {
-      const edit = { ...sent, content: order.files.get("env"), deed, doubts: [...sent.doubts] };
+    const envOf = ({ runs }: Member) => runs.at(-1)?.files.get("env");
+    const edited = envOf(before.find(({ name }) => name === order.via)!);
+    const content = order.files.get("env");
+    // The hosts that were never sent one share the lack of it.
+    const nodes = before.filter((host) => envOf(host) === undefined).map(({ name }) => name);
+    if (edited === undefined) {
+      this.#sent.unshift({ file: "env", content, deed, to: { ...order, nodes }, doubts: [] });
+    }
+    for (const sent of this.all("env").filter((each) => each.content === edited)) {
+      const edit = { ...sent, content, deed, doubts: [...sent.doubts] };
       this.#sent.splice(this.#sent.indexOf(sent) + 1, 0, edit);
     }
   }
