@@ -125,7 +125,8 @@ export class FileRun {
       this.world.type(host, `rollout ${all} -observe=0s ${LIMITS} deploy ${payload}`);
     if (!hasSecret || this.#secret === undefined) return type(flags);
     const number = this.#sends.length + 1;
-    const [path, content] = [`s${number}/${this.#secret}`, `SECRET=${number}\n`];
+    // The number is repeated, so that one damaged byte can't turn a secret into another.
+    const [path, content] = [`s${number}/${this.#secret}`, `SECRET=${number}-${number}\n`];
     host.largeFiles.inputs.set(path, new TextEncoder().encode(content));
     const command = type(`${flags} -file=${path}`);
     this.#sends.push({ content, command });
