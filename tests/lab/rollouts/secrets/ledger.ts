@@ -90,7 +90,8 @@ export class Ledger {
       return sent.deed === deed || isCanary && !this.#isBuriedFor(deed, sent);
     }
     if (order.flags.includes("-keep-files")) return false;
-    return order.payload === undefined ? !this.#isBuriedFor(deed, sent) : order.namesBuild;
+    if (order.payload !== undefined) return order.namesBuild;
+    return !this.#isBuriedFor(deed, sent) || leavesPayloadOf(deed, sent);
   }
 
   /** True if another change reached all the recipients that this command selects, so the send is not their last. */
@@ -112,6 +113,15 @@ export function hasArrived({ deed }: Sent, host: Member): boolean {
 
 export function isInDoubt({ doubts }: Sent, host: Member): boolean {
   return doubts.some((rollback) => selects(rollback, host));
+}
+
+/** True if the send came with a new payload, and the rollback takes a host off that payload. */
+function leavesPayloadOf(rollback: CommandDeed, { deed }: Sent): boolean {
+  const { payload } = deed.order;
+  const hadIt = ({ before }: CommandDeed, host: string) =>
+    before.find(({ name }) => name === host)!.runs.at(-1)?.payload === payload;
+  return deed.runs.some(({ host }) => !hadIt(deed, host)) &&
+    rollback.runs.some((run) => run.payload !== payload && hadIt(rollback, run.host));
 }
 
 /** True if the command gave a host another payload than the send's, or replaced the sent copy after it had worked. */

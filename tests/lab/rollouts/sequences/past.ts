@@ -7,6 +7,7 @@ import {
   leftBy,
   liveHosts,
   partsOf,
+  type Run,
   type Version,
 } from "./act.ts";
 import { isOrder, type Order } from "./notation.ts";
@@ -60,8 +61,9 @@ export class Past {
   /** By the text of a version: the hosts that it was meant for, and the members that a selection left out. */
   readonly #meantFor = new HostSets();
   readonly #passedBy = new HostSets();
-  /** The hosts that each command selected, if it only changed their secret, or changed their version. */
-  readonly #turns: { readonly scope: readonly string[]; readonly isRotation: boolean }[] = [];
+  /** What each command changed, and on which hosts. `both`: a secret, with a version that was failing or missing on some host. */
+  readonly #turns: { readonly scope: readonly string[]; readonly changed: "secret" | "version" | "both" }[] =
+    [];
   /** The versions that a host has begun by a command, in place of another good version. */
   readonly #changes: Change[] = [];
   /** By the text of a version: the selected hosts of its successful rollouts. */
@@ -113,7 +115,9 @@ export class Past {
       const last = this.#turns.findLast(({ scope }) =>
         scope.some((host) => host === ALL || selected.includes(host))
       );
-      return step.payload === undefined && last?.isRotation === true;
+      const keepsVersions = runs.length > 0 && runs.every((run) => keepsVersion(act, run));
+      return step.payload === undefined &&
+        (last?.changed === "secret" || last?.changed === "both" && keepsVersions);
     }
     return step.kind === "rollout" && step.env !== undefined && runs.length > 0 &&
       runs.every(({ host, version: { text } }) =>
@@ -125,7 +129,7 @@ export class Past {
   /** Later commands must treat the versions as if the secret had never changed. */
   addRotation(act: Act): void {
     const order = act.step as Order;
-    if (order.kind === "rollout") this.#turns.push({ scope: scopeOf(act, order), isRotation: true });
+    if (order.kind === "rollout") this.#turns.push({ scope: scopeOf(act, order), changed: "secret" });
     this.maySecretsDiffer ||= hasSelection(order);
   }
 
@@ -212,7 +216,11 @@ export class Past {
       this.rankOf(before.get(host)!.version ?? version) < this.rankOf(version);
     if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text && !isCatchUp(host))) {
       this.#changes.push({ version, scope: scopeOf(act, order), isUndone: false });
-      this.#turns.push({ scope: scopeOf(act, order), isRotation: false });
+      this.#turns.push({ scope: scopeOf(act, order), changed: "version" });
+    }
+    const movesNoHost = forward.every((run) => !before.get(run.host)!.version || keepsVersion(act, run));
+    if (order.env !== undefined && forward.length > 0 && movesNoHost) {
+      this.#turns.push({ scope: scopeOf(act, order), changed: "both" });
     }
     if (back.length > 0) this.#setUndone(act.selected, true);
     if (exitCode !== 1) this.succeeded.add(version.text, scopeOf(act, order));
@@ -252,7 +260,7 @@ export class Past {
     const named = act.runs.find(({ version }) => version.payload === payload)?.version ??
       this.#present(act, payload!);
     if (named === undefined) return;
-    this.#turns.push({ scope, isRotation: false });
+    this.#turns.push({ scope, changed: "version" });
     if (named.payload === act.named) this.#meantFor.add(named.text, scope);
     const since = this.acts.slice(this.rankOf(named)).flatMap((each) => isOrder(each.step) ? each.runs : []);
     for (const { version } of since) this.leftBehind.add(version.text, scope);
@@ -301,6 +309,10 @@ export class Past {
 
 export function hasSelection({ nodes, tag }: Order): boolean {
   return nodes.length > 0 || tag !== undefined;
+}
+
+function keepsVersion({ before }: Act, { host, version }: Run): boolean {
+  return before.get(host)!.version?.text === version.text;
 }
 
 function scopeOf({ selected }: Act, order: Order): readonly string[] {
