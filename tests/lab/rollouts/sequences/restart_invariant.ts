@@ -22,6 +22,19 @@ export function* restartsBadly(act: Act, order: Order, past: Past): Generator<st
   const version = hosts[0]?.[1].version;
   const isHealthy = ([host, state]: [string, HostState]) =>
     state.isWorking && state.version?.text === version!.text && !isWrongFor(version!.text, host, past) &&
+    !hasMarkedRun(host, version!.text, past) &&
     (act.retained === undefined || past.workedOn(host).some(({ payload }) => payload === act.retained));
   if (version !== undefined && hosts.every(isHealthy)) yield `the restart of ${version.text} is refused`;
+}
+
+/**
+ * True if a rollback to another version failed before it reached the host, which has run nothing since. The host's run
+ * stays marked bad even after a rollback names its version, so a restart is refused. That is needless, but safe.
+ */
+function hasMarkedRun(host: string, text: string, { acts }: Past): boolean {
+  const since = acts.slice(acts.findLastIndex(({ runs }) => runs.some((run) => run.host === host)) + 1);
+  return since.some(({ step, selected, runs }) =>
+    step.kind === "rollback" && selected.includes(host) &&
+    runs.some(({ version, hasSucceeded }) => !hasSucceeded && version.text !== text)
+  );
 }
