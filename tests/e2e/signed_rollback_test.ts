@@ -29,7 +29,7 @@ testOurs(
 
       const secret = `echo A=2 >.env; ${V2}; roll -retain -keep-files -file=.env -file=serf.sig shop v2`;
       match(await shell(secret), /^Done: 1 ok\. Retained$/m);
-      match(await shell("roll -keep-files shop v2"), /^Kept from \S+ app, serf\.sig\nDone: 1 ok$/m);
+      match(await shell("roll -keep-files shop v2"), /^Kept from \S+ \.env, app, serf\.sig\nDone: 1 ok$/m);
       match(await shell("list app .env; sign other; roll -retain $all shop v1"), /^Done: 1 ok\. Retained$/m);
     }),
 );

@@ -66,7 +66,7 @@ testOurs(
       await assertHave("v2 newer a2");
 
       await next({ "app.tar.gz": "a3", "app.conf": "c3" }, "v3 newer c3 a3");
-      match(await next({ "app.conf": "c4" }, "v4 newer c4 a3"), /^Kept from v3@\w{8}: app\.tar\.gz$/m);
+      match(await next({ "app.conf": "c4" }, "v4 newer c4 a3"), /^Kept from v3@\w{8}: \.env, app\.tar\.gz$/m);
       await next({}, "v5 newer a3");
       await next({ "app.tar.gz": "a6" }, "v6 newer a6", "v5 newer a3");
       match(await next({}, "v6 newer a6"), /^Done: 1 ok, 1 skipped\. Retained$/m);

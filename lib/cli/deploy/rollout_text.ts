@@ -42,14 +42,12 @@ export function planLines(plan: RolloutPlan): string[] {
   ].map((line) => printableLine(line));
 }
 
-/** Such as `Kept from v1@3fa9c1d2: app.conf`. */
+/** Such as `Kept from v1@3fa9c1d2: .env, app.conf`. */
 export function keptText({ from, names }: NonNullable<RolloutPlan["kept"]>): string {
-  if (from === "") return "No file is kept, because the targets have no version with files";
-  return printableLine(
-    names.length > 0
-      ? `Kept from ${from}: ${names.join(", ")}`
-      : `No file is kept, because -file names all of ${from}`,
-  );
+  if (names.length > 0) return printableLine(`Kept${from && ` from ${from}`}: ${names.join(", ")}`);
+  return from === ""
+    ? "No file is kept, because the targets have no version with files"
+    : printableLine(`No file is kept, because -file names all of ${from}`);
 }
 
 /**

@@ -133,7 +133,7 @@ export class FileChoice {
     return {
       ...settings,
       ...chosen.settings,
-      ...this.#keepFrom !== "" && { kept: this.#keptByApp(secrets, chosen.settings.kept?.names, uploaded) },
+      ...keepFiles && { kept: this.#keptBy(command, secrets, chosen.settings.kept, uploaded) },
       ...isRetained && settings.retain && { retain: false, isRetainedAlready: true },
       ...sent.length > 0 && { secrets: { sends: sendsOf(secrets, drafts, changesVersion), uploaded } },
     };
@@ -192,17 +192,22 @@ export class FileChoice {
     );
   }
 
-  /** Tells `serf app env` whether this host has a `.env`, and whether the uploaded one is the same. */
-  #keptByApp(
+  /** Adds the targets' secrets to the kept files, and tells `serf app env` whether its upload is this host's copy. */
+  #keptBy(
+    { settings: { version, namedFiles, dropped = [] }, takers }: Command,
     secrets: Secrets,
-    names: readonly string[] = [],
+    kept: Settings["kept"],
     [edit]: readonly SecretCopy[],
   ): NonNullable<Settings["kept"]> {
-    const key = keyIn(secrets.hosts.get(this.#leader.cluster.self)?.runs.at(-1), ENV_FILE);
+    const keyOn = (member: string, file: string) => keyIn(secrets.hosts.get(member)?.runs.at(-1), file);
+    const others = secrets.files().filter((file) => ![...namedFiles, ...dropped].includes(file));
+    const used = others.filter((file) => takers.some(({ member }) => keyOn(member, file) !== DROPPED));
+    const names = [...used, ...kept?.names ?? []].sort();
+    if (this.#keepFrom === "") return { from: kept?.from ?? "", names };
     return {
-      from: `${this.#asked.version}@${this.#keepFrom}`,
-      names: edit === undefined && key !== DROPPED ? [ENV_FILE, ...names] : names,
-      isUnchanged: (edit?.key ?? key) === key,
+      from: `${version}@${this.#keepFrom}`,
+      names,
+      isUnchanged: edit === undefined || edit.key === keyOn(this.#leader.cluster.self, ENV_FILE),
       ...edit !== undefined && this.#sharedWith(secrets).isUnfinished && { isUnfinished: true },
     };
   }

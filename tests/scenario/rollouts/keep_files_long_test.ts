@@ -36,7 +36,7 @@ Deno.test(
     const first = await fleet.rollOut("v1", ...KEEP, ...send(fleet, { app: "code1", ".env": "key1" }));
     match(first.output, /^No file is kept, because the targets have no version/m);
     const build = await fleet.rollOut("v2", ...KEEP, ...send(fleet, { app: "code2" }));
-    match(build.output, /^No file is kept, because -file names all of v1@\w{8}\nDone: 2 ok/m);
+    match(build.output, /^Kept from v1@\w{8}: \.env\nDone: 2 ok/m);
     assertFiles([w1, w2], { app: "code2", ".env": "key1" });
 
     const secret = [...KEEP, ...send(fleet, { ".env": "key2" })];
