@@ -103,7 +103,7 @@ export function checkUnlisted(
   if (isWhole || !moves || names.length <= 1 || inquiry.hosts.some(({ listed }) => listed)) return;
   const isOld = takers.every(({ member }) => !inquiry.answers.get(member)?.state);
   throw new Error(
-    `${versionText(settings)} has several files (${listNames(names)}), and one may be a secret. ` +
+    `This version has several files (${listNames(names)}), and one may be a secret. ` +
       (isOld ? "Run the command on one of the targets, which have not been upgraded yet" : UNLISTED_ADVICE),
   );
 }
