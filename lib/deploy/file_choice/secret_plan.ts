@@ -51,11 +51,23 @@ export async function planSecrets(
   );
   const sends = isRollback(settings) ? [] : settings.secrets?.sends ?? [];
   const changed = sends.filter(({ kind }) => kind !== "echo");
+  const used = new Set(choices.flatMap((choice) => choice.secrets.map(({ send }) => send)));
+  for (const { id } of sends) used.delete(id);
+  // A rollout that is still running may yet finish.
+  const failed = leader.leases.isRollingOut(name) ? [] : secrets.sends.filter(({ isOk }) => !isOk);
+  const unfinished = new Set(failed.flatMap(({ id, file }) => used.has(id) ? file : []));
   const reason = () =>
     awaitedText(files, listNames(names), sendingCommand(name, versionIn(settings), files, names));
   return {
     silent,
-    warnings: withoutSecret.length === 0 ? [] : [`${listNames(names)} will be left out, because ${reason()}`],
+    warnings: [
+      ...withoutSecret.length === 0 ? [] : [`${listNames(names)} will be left out, because ${reason()}`],
+      ...Array.from(
+        unfinished,
+        (file) =>
+          `the last rollout of ${file} did not finish, so some hosts keep an older copy. Repeat that rollout`,
+      ),
+    ],
     ...withoutSecret.length > 0 && { withoutSecret },
     ...changed.length > 0 && { secrets: [...new Set(changed.map(({ file }) => file))] },
   };

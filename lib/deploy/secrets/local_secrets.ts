@@ -41,8 +41,6 @@ const LIST_BYTES_MAX = 10_000;
 const FILE_NAMES_MAX = 64;
 export const SAVED_PREFIX = "secrets of ";
 const SAVED = listOf(SECRET_USE);
-/** How many combinations of secrets a host keeps, including the present one. */
-const ROTATIONS_KEPT = 4;
 
 /** The stored files, as far as secrets need them. */
 export interface SecretStore {
@@ -102,23 +100,26 @@ export class LocalSecrets {
 
   /**
    * The sets with this host's secrets. Those of the last run and the last success are required. The others let a
-   * rollback return to a kept version, or undo a rotation.
+   * rollback return to a kept version, or undo the last rotation.
    */
   keptSets(name: string, versions: readonly FileSet[]): { required: FileSet[]; spare: FileSet[] } {
     const runs = this.#options.records.markedRuns(name);
     const successes = runs.filter(({ state }) => state === "ok");
     const setsOf = (run: MarkedRun | undefined) =>
       run?.recorded.secrets?.flatMap(({ set }) => set ?? []) ?? [];
-    const distinct = new Map(
-      successes.map(setsOf).toReversed().map((sets) => [`${sets.map(({ digest }) => digest)}`, sets]),
-    );
+    const keyOf = (run: MarkedRun | undefined) => setsOf(run).map(({ digest }) => digest).join();
+    const index = successes.findLastIndex((run) => keyOf(run) !== keyOf(successes.at(-1)));
+    const since = successes.slice(index + 1);
+    // Older copies may have been revoked, so they stay only while a rollback can return to them.
+    const canUndo = since[0]?.intent !== "rollback" &&
+      since.every(({ version }) => version === since[0]!.version);
     const ofVersions = versions.map(({ id }) => successes.findLast(({ files }) => files === id));
     return {
       required: [
         ...[runs.at(-1), successes.at(-1)].flatMap(setsOf),
         ...this.#saved(name).flatMap(({ set }) => set ?? []),
       ],
-      spare: [...[...distinct.values()].slice(0, ROTATIONS_KEPT).flat(), ...ofVersions.flatMap(setsOf)],
+      spare: [...canUndo ? [successes[index]] : [], ...ofVersions].flatMap(setsOf),
     };
   }
 

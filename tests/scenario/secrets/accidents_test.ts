@@ -1,6 +1,6 @@
 /** Hosts keep their secrets through restarts, lost files and partitions. */
 import { Site, stepsOf } from "../../lab/rollouts/secrets/site.ts";
-import { equal } from "../../support/assert.ts";
+import { equal, match, ok } from "../../support/assert.ts";
 import { endOf } from "./ends.ts";
 
 async function play(site: Site, sequence: string, end: string) {
@@ -42,4 +42,24 @@ Deno.test("a host that returns with an old secret reports a pending catch-up unt
   await site.world.pass(200);
   while (await reportsPending()) await site.world.pass(100);
   equal(site.state, "p1=v1[a1+E2] p2=v1[a1+E2] s1=v2[a2+E1]");
+});
+
+Deno.test("a host deletes a secret once no rollback can return to it", async () => {
+  const site = await Site.play("hosts p1; v1 R app=a1 env=OLD; v1 env=NEW");
+  const { files } = site.world.host("p1").largeFiles.disk;
+  const stored = () =>
+    [...files.values()].flatMap((bytes) => /^V='(\w+)'/.exec(new TextDecoder().decode(bytes))?.[1] ?? [])
+      .sort().join();
+  equal(stored(), "NEW,OLD");
+  await play(site, "v2 app=a2", "p1=v2[a2+NEW] exit 0");
+  equal(stored(), "NEW");
+  await play(site, "v2 env=WRONG; rb", "p1=v2[a2+NEW] exit 0");
+  equal(stored(), "NEW");
+});
+
+Deno.test("a rollout warns that an earlier secret did not reach all hosts", async () => {
+  const site = await Site.play("hosts p1 p2; v1 R app=a1 env=E1; v1 env=E2 stop=1; v2 app=a2");
+  match(site.last.output, /^Warning: the last rollout of \.env did not finish/m);
+  await play(site, "v2 env=E2; v3 app=a3", "p1=v3[a3+E2] p2=v3[a3+E2] exit 0");
+  ok(!site.last.output.includes("Warning"), site.last.output);
 });

@@ -149,7 +149,7 @@ testHost(
       await host.deploy(secret);
       match(
         await host.refusal(bare),
-        /^This version has no \.env, but the running version has one\. Add -keep-files/,
+        /^This version has no \.env, but the running version has one\. Omit -drop=\.env/,
       );
       await host.deploy(bare, trigger);
     }
