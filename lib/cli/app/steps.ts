@@ -98,5 +98,9 @@ async function deploymentRequest(platform: Platform): Promise<[Deployment, Async
   const { archivePath, ...files } = await readSentFiles(directory);
   const payload = new TextDecoder().decode(await platform.readPayload("-")).trim();
   const label = printableLine(payload.slice(0, LABEL_LENGTH_MAX)) || "the version";
-  return [{ ...files, label, trigger: platform.env("SERF_TRIGGER") ?? "" }, chunksOf(archivePath)];
+  const trigger = platform.env("SERF_TRIGGER") ?? "";
+  return [
+    { ...files, label, trigger, isRepeat: Boolean(platform.env("SERF_REPEAT")) },
+    chunksOf(archivePath),
+  ];
 }

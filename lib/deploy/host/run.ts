@@ -148,8 +148,10 @@ export class Run {
 
   /** The environment variables added to all of the run's commands. Empty for a plain event. */
   get env(): Readonly<Record<string, string>> {
-    const { trigger, intent } = this.request;
-    return trigger === "event" ? {} : { SERF_TRIGGER: intent === "rollback" ? intent : trigger };
+    const { trigger, intent, secrets } = this.request;
+    if (trigger === "event") return {};
+    const isRepeat = intent === "repair" && !secrets?.uploaded.length;
+    return { SERF_TRIGGER: intent === "rollback" ? intent : trigger, ...isRepeat && { SERF_REPEAT: "1" } };
   }
 
   /** Moves to the next phase, and updates the record if `PHASES` defines a result for that phase. */

@@ -123,6 +123,12 @@ Deno.test("only_if, prepare and the handler get SERF_TRIGGER, except for a plain
   }
 });
 
+Deno.test("The handler gets SERF_REPEAT only if a rollout repeats its version", async () => {
+  const [fleet, leader, h1] = await startLed(1);
+  for (const payload of ["v1", "v1", "v2"]) await fleet.rollOut(leader, payload, FAST);
+  deepEqual(h1.runs.map(({ env }) => env.SERF_REPEAT), [undefined, "1", undefined]);
+});
+
 Deno.test("In a rollback, prepare and the handler get SERF_TRIGGER=rollback", async () => {
   const [fleet, leader, h1] = await startLed(1, withBuild());
   for (const version of ["v1", "v2"]) await fleet.rollOut(leader, version, FAST);
