@@ -50,10 +50,12 @@ export async function planRollback(
     checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
   }
   const secrets = changedSecrets(facts, await fleet.inquiry?.secrets(settings.secrets), routes);
-  // A host whose version stays reruns it only to give up a secret that this rollback undoes.
-  const rerun = [...settings.secrets ? routes.staying : []].filter(([name, { version }]) =>
-    secrets.has(name) && lastRunOf(history.hosts.get(name)!)?.version === version
-  );
+  // A host whose version stays reruns it only to give up a secret that this rollback undoes, or if it failed to.
+  const rerun = [...settings.secrets ? routes.staying : []].filter(([name, { version }]) => {
+    const last = lastRunOf(history.hosts.get(name)!);
+    return last?.version === version &&
+      (secrets.has(name) || last.intent === "rollback" && last.state !== "ok");
+  });
   const destinations = new Map([...routes.destinations, ...rerun]);
   const { retains, offered, warning } = retention;
   const targets = [...history.hosts.keys()];

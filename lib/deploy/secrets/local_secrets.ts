@@ -20,6 +20,7 @@ import {
   type Send,
   shortHash,
 } from "../model/sends.ts";
+import { distinct, identityOf } from "../model/version_identity.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
 import type { NameRecord } from "../records/record.ts";
@@ -112,7 +113,7 @@ export class LocalSecrets {
     const since = successes.slice(index + 1);
     // Older copies may have been revoked, so they stay only while a rollback can return to them.
     const canUndo = since[0]?.intent !== "rollback" &&
-      since.every(({ version }) => version === since[0]!.version);
+      distinct(since.map(identityOf)).length === 1;
     const ofVersions = versions.map(({ id }) => successes.findLast(({ files }) => files === id));
     return {
       required: [

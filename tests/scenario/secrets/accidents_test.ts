@@ -63,3 +63,16 @@ Deno.test("a rollout warns that an earlier secret did not reach all hosts", asyn
   await play(site, "v2 env=E2; v3 app=a3", "p1=v3[a3+E2] p2=v3[a3+E2] exit 0");
   ok(!site.last.output.includes("Warning"), site.last.output);
 });
+
+for (const broken of ["p1", "p2"]) {
+  Deno.test(`the rollback of a secret can be finished after it failed on ${broken}`, async () => {
+    const site = await Site.play("hosts p1 p2; v1 R app=a1 env=E1");
+    const host = site.world.host(broken);
+    const { beforeRun } = host;
+    host.beforeRun = () => (host.handlerFault = "fails", host.application.stop());
+    await site.step("v1 A env=E2");
+    host.beforeRun = beforeRun;
+    await play(site, "paste", "p1=v1[a1+E1] p2=v1[a1+E1] exit 0");
+    equal(host.runs.at(-1).outcome, "ok");
+  });
+}
