@@ -32,6 +32,7 @@ const LIBRARY_MODULES = [
   ...within("lib/rpc", "rpc_client.ts dial.ts local_login.ts named_agent.ts frame_decoder.ts headers.ts"),
   ...within("lib/rpc", "commands.ts messages.ts rpc_error.ts rpc_value.ts json_result.ts key_result.ts"),
   ...within("lib/access", "clusters.ts token_files.ts"),
+  ...within("lib/app_contract", "process_line.ts"),
   ...within("lib", "doctor/finding.ts history/entry.ts history/schema.ts"),
   ...within("lib", "handlers/event_source.ts transfer/file_set.ts"),
 ];
