@@ -11,6 +11,9 @@ import { explanationLines, PROCESS_STATUS, processStatus, readRecords } from "./
 import { outputOf, quote } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
 
+/** The `logs` script sets this environment variable if the request can wait without blocking the handler. */
+export const MAY_WAIT_VARIABLE = "SERF_LOGS_MAY_WAIT";
+
 const SEARCH = objectOf({
   exclude: described(listOf(TEXT), "Lines that contain one of these texts are left out."),
   count: NUMBER,

@@ -14,6 +14,7 @@ import {
   stateDirectory,
 } from "./app.ts";
 import { bootScript } from "./boot_script.ts";
+import { MAY_WAIT_VARIABLE } from "./journal.ts";
 import { AT_LOCALHOST, REACH_FUNCTION } from "./listeners.ts";
 import { processScripts } from "./process_scripts.ts";
 import { CLOSED_FUNCTION } from "./shell.ts";
@@ -23,9 +24,6 @@ import type { AgentService } from "./units.ts";
 export const LOCAL_FLAG = "-l";
 /** The user adds this to the `address` command if another program listens on behalf of the process. */
 export const PROXY_FLAG = "-proxy";
-
-/** The `logs` script sets this environment variable if the request can wait without blocking the handler. */
-export const MAY_WAIT_VARIABLE = "SERF_LOGS_MAY_WAIT";
 
 /** How long to wait for a process to start listening. This only affects the note about listening on loopback. */
 const LISTEN_S_MAX = 30;

@@ -253,7 +253,8 @@ testWithAuthorities(
     const reasons = await reasonsOf(ours, made, {
       rsa: await signedWith("rsa:2048", "-md sha512"),
       pss: await signedWith("rsa:2048", "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:digest"),
-      long: await signedWith("rsa:4160", ""),
+      // Two primes of that size can take minutes to find on a loaded machine.
+      long: await signedWith("rsa:4160 -pkeyopt rsa_keygen_primes:4", ""),
       p256: await signedWith("ec -pkeyopt group:P-256", "-md sha384"),
       p384: await signedWith("ec -pkeyopt group:P-384", "-md sha256"),
       ed25519: await signedWith("ed25519", ""),

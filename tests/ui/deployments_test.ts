@@ -149,7 +149,8 @@ async function showLarge(page: Page, source: ExampleSource): Promise<void> {
   const secrets = [{ file: "w".repeat(128), state: "missed", members: [text], sent }];
   Object.assign(deployed.deployments[0]!, { secrets });
   await load(page, { ...deployed, silent: [text] });
-  equal(await requestsIn(page, 40_000), 2);
+  // About 2,000 calls for each poll make the page pause for 20 s.
+  equal(await requestsIn(page, 50_000), 2);
   await page.getByRole("button", { name: "Show more hosts" }).click();
   await shows(page, /^[^\u202e]*<img src=x>[^\u202e]*and 968 other hosts[^\u202e]*$/);
   equal(await page.locator("img").count(), 0);

@@ -3,8 +3,13 @@
  * the executable has a small script just for this module. Keep its imports light.
  */
 import { parseApp, parseAppName } from "../../app/app.ts";
-import { EXPLAINED_LINES, LOGS_REQUEST, type LogsRequest, serveLogs } from "../../app/journal.ts";
-import { MAY_WAIT_VARIABLE } from "../../app/scripts.ts";
+import {
+  EXPLAINED_LINES,
+  LOGS_REQUEST,
+  type LogsRequest,
+  MAY_WAIT_VARIABLE,
+  serveLogs,
+} from "../../app/journal.ts";
 import { Caller, callStep, dialStep, standardChannel } from "../../app/step_protocol.ts";
 import { errorText } from "../../base/error_text.ts";
 import { parseJson } from "../../base/json.ts";
