@@ -41,7 +41,7 @@ export function rollOutChanges(
     // A version stands for its payload.
     const version = agent.deployed?.find((each) => each.name === name)?.version ?? "";
     await announce(client, { ...readRequest(context), name, payload: encodeText(version) });
-    const run = await ownRun(client, name, agent.name);
+    const { run, isBuildRetained } = await ownRun(client, name, agent.name);
     const base = {
       ...readRequest(context),
       name,
@@ -62,7 +62,7 @@ export function rollOutChanges(
       ? `${base.dryRun ? "Would finish" : "Finishing"} the last change of ${ENV_FILE}`
       : `${base.dryRun ? "Would change" : "Changing"} ${changed.join(", ")}`;
     ui.out(printable`${action} in ${name} ${versionText(run)}\n`);
-    if (!run.isRetained) ui.err(notRetainedText(name, run));
+    if (!isBuildRetained) ui.err(notRetainedText(name, run));
     const request = { ...base, autoRollback: true, retain: run.isRetained, skipCurrent: isRepeat };
     await upload(client, request, bytes);
     const closingNote = closingNoteFor.bind(undefined, name, run);
@@ -100,11 +100,22 @@ function notRetainedText(name: string, run: RunGroup): string {
 }
 
 /** The leader checks that the other hosts with this `.env` run the same version. */
-async function ownRun(client: RpcClient, name: string, self: string): Promise<RunGroup> {
+async function ownRun(
+  client: RpcClient,
+  name: string,
+  self: string,
+): Promise<{ run: RunGroup; isBuildRetained: boolean }> {
   const { hosts } = await askForIdleApp(client, name);
   const run = hosts.find(({ member }) => member === self)?.run;
-  if (run !== undefined) return run;
-  throw new CommandFailure(`This host has no version of ${name}. Run the command on one that has`);
+  if (run === undefined) {
+    throw new CommandFailure(`This host has no version of ${name}. Run the command on one that has`);
+  }
+  // 2.0.0 stored a build once for each group's secret.
+  const isBuildRetained = run.isRetained || run.build !== undefined &&
+      hosts.some((host) =>
+        host.run?.isRetained && host.run.version === run.version && host.run.build === run.build
+      );
+  return { run, isBuildRetained };
 }
 
 /** True if the plan's only rollback target is the version of `run`. */

@@ -3,7 +3,7 @@ import { listNames } from "../../base/human_text.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import { replacesValue } from "../fleet/member_selection.ts";
-import type { Settings } from "../model/request.ts";
+import { isRotation, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import type { HostFacts } from "../peers/calls.ts";
 import { FilesGone } from "../rollback/gone_files.ts";
@@ -66,7 +66,8 @@ export function checkFiles(settings: Settings, plan: RolloutPlan, fleet: Fleet):
       `No target accepts files. Add "files": true to the handler for 'user:${name}', and reload the agents`,
     );
   }
-  const isOtherSetRetained = files !== "" && !settings.isRetainedAlready && !replacesValue(fleet, settings) &&
+  const isOtherSetRetained = files !== "" && !settings.isRetainedAlready && !isRotation(settings) &&
+    !replacesValue(fleet, settings) &&
     plan.targets.some((member) => {
       const { version, files: retained = files } = facts.get(member)!.retained ?? {};
       return version === settings.version && retained !== files;
