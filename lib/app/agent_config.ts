@@ -1,4 +1,6 @@
 /** Generates the agent config file that defines an application's health checks and handlers. */
+import { attempt } from "../base/attempt.ts";
+import { parseGoDuration } from "../base/go_duration.ts";
 import { isObject, type JsonObject } from "../base/go_json.ts";
 import {
   type App,
@@ -52,6 +54,14 @@ export function signersIn(text: string): string | undefined {
   const [handler] = listIn(objectIn(JSON.parse(text))["event_handlers"]);
   const { signers } = objectIn(handler);
   return typeof signers === "string" ? signers : undefined;
+}
+
+/** Returns the deployment handler's `check_timeout`, which users raise for an application that is slow to start. */
+export function checkMsIn(present: JsonObject): number | undefined {
+  const handler = listIn(present["event_handlers"]).filter(isObject).find((each) =>
+    String(each["command"]).includes(SCRIPTS_PARENT) && "check_timeout" in each
+  );
+  return handler && attempt(() => parseGoDuration(String(handler["check_timeout"])));
 }
 
 /**

@@ -4,7 +4,7 @@
 import { attempt } from "../base/attempt.ts";
 import { decodeFirstValue, isObject, type JsonObject } from "../base/go_json.ts";
 import type { Platform } from "../platform/platform.ts";
-import { configPath, configText, hasProxy, processArguments } from "./agent_config.ts";
+import { checkMsIn, configPath, configText, hasProxy, processArguments } from "./agent_config.ts";
 import {
   type App,
   AppError,
@@ -88,6 +88,14 @@ export function servicesLostBy(app: App, host: Host): string[] {
 
 export function servicesOf(app: string, host: Host): string[] {
   return ownUnits(app, host).filter(isProcess).map(serviceIn);
+}
+
+/** Returns how long a deployment waits for the application's health checks, if the user has set that. */
+export function checkMsOf(app: string, host: Host): number | undefined {
+  const [agentUnit] = agentUnitsOf(app, host);
+  return agentUnit === undefined
+    ? undefined
+    : attempt(() => checkMsIn(readConfig(configPath(app, agentUnit), host)));
 }
 
 /** Returns the services of `app` that were disabled with `systemctl disable`. */

@@ -3,13 +3,23 @@ import { equal, match } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { deploy, failure, ROOT, startStrictAgent, testHost, WORKER } from "./app_hosts.ts";
 
-/** Like Deno's SQLite, this server refuses a link. */
-const PROCFILE = `${WORKER}web: test ! -L strict || exit 1; busybox httpd -f -p $PORT\n`;
+/** Like Deno's SQLite, this server refuses one link. Another one delays its start. */
+const PROCFILE =
+  `${WORKER}web: test ! -L strict || exit 1; test ! -L slow || sleep 70; busybox httpd -f -p $PORT\n`;
 const APP = `${ROOT}/current/app`;
 const IN_DNS = "serf members -tag shop-web=8080 | grep alive";
 const HEALTHY = `${IN_DNS} && serf members -tag shop-worker=up | grep alive`;
 
-testHost("persisting a path", inAdvance, afterDeployment, mountedVolume, failedCopy, drains, undoes);
+testHost(
+  "persisting a path",
+  inAdvance,
+  afterDeployment,
+  mountedVolume,
+  failedCopy,
+  drains,
+  undoes,
+  slowStart,
+);
 
 const write = (host: BootedDebian, directory: string) =>
   host.run(`serf app run shop sh -c 'mkdir -p "$0"; echo kept >"$0/file"' '${directory}'`);
@@ -79,4 +89,14 @@ async function undoes(host: BootedDebian): Promise<void> {
     ),
     "kept\n",
   );
+}
+
+/** The process takes longer to start than the default limit of a minute. */
+async function slowStart(host: BootedDebian): Promise<void> {
+  await host.run(`sed -i 's/"retries": 10,/& "check_timeout": "5m",/' /etc/serf/app-shop.json
+    systemctl reload serf`);
+  await write(host, "slow");
+  await host.untilSucceeds(HEALTHY);
+  await host.run("serf app persist shop slow");
+  equal(await host.run(`${IN_DNS} >/dev/null && cat ${ROOT}/data/slow/file`), "kept\n");
 }

@@ -1,7 +1,7 @@
 /** Implements `serf app persist`, which moves files from the running version's directory to `DATA_DIR`. */
 import { bootDirectory, parseAppName, stateDirectory } from "../../app/app.ts";
 import { parseAppPath } from "../../app/app_paths.ts";
-import { agentUnitsOf, servicesOf } from "../../app/install.ts";
+import { agentUnitsOf, checkMsOf, servicesOf } from "../../app/install.ts";
 import { LIST, type PersistScripts, persistScripts } from "../../app/persisted_paths.ts";
 import { hasVersion, scriptAsUserOf } from "../../app/running_version.ts";
 import { outputOf, quote } from "../../app/shell.ts";
@@ -152,7 +152,7 @@ async function move(
     ));
   platform.ui.err(`Restarting the processes of ${app} on this host\n`);
   await restart(moves.map(({ move }) => move), "Error moving the files");
-  const lost = await guard?.findLostCheck(interruption.signal);
+  const lost = await guard?.findLostCheck(interruption.signal, checkMsOf(app, platform));
   if (lost === undefined) return;
   platform.ui.err(printable`The check '${lost.name}' no longer passes. Moving the files back\n`);
   await restart(undoes, "The processes did not come back, and the files could not be moved back");

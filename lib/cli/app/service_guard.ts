@@ -19,7 +19,10 @@ type Host = Pick<Platform, "clock" | "ui">;
 export class ServiceGuard {
   readonly #client: Pick<RpcClient, "drain" | "report">;
   readonly #host: Host;
-  /** Leaves out the services that the user has drained, which must stay drained. */
+  /**
+   * Only the services that are fully in DNS. The end of a drain would also end the user's own, and the hold after a
+   * failed first deployment.
+   */
   readonly #targets: readonly string[];
   /** The names of the checks that passed at first. */
   readonly #passing: readonly string[];
@@ -30,12 +33,13 @@ export class ServiceGuard {
     services: readonly string[],
     host: Host,
   ) {
-    const { serviceChecks = [], drains = [] } = report;
+    const { serviceChecks = [], drains = [], members } = report;
+    const published = members.find(({ name }) => name === report.name)?.tags ?? {};
     const has = (service: string, { tags }: ServiceCheck) => Object.hasOwn(tags, service);
     this.#client = client;
     this.#host = host;
     this.#targets = services.filter((service) =>
-      serviceChecks.some((check) => has(service, check)) &&
+      Object.hasOwn(published, service) && serviceChecks.some((check) => has(service, check)) &&
       !drains.some(({ target }) => target.split("=")[0] === service)
     );
     this.#passing = serviceChecks
@@ -62,10 +66,17 @@ export class ServiceGuard {
     }
   }
 
-  /** Waits as long as a rollout would. @returns a check that passed at first, but doesn't pass steadily now. */
-  async findLostCheck(signal: AbortSignal): Promise<ServiceCheck | undefined> {
+  /**
+   * Waits as long as a rollout would.
+   * @param checkMs the handler's `check_timeout`.
+   * @returns a check that passed at first, but doesn't pass steadily now.
+   */
+  async findLostCheck(
+    signal: AbortSignal,
+    checkMs: number = DEFAULT_LIMITS.checkMs,
+  ): Promise<ServiceCheck | undefined> {
     const { clock } = this.#host;
-    const endMs = clock.nowMs() + DEFAULT_LIMITS.checkMs;
+    const endMs = clock.nowMs() + checkMs;
     let [earlier, steadySinceMs]: [readonly ServiceCheck[], number] = [[], clock.nowMs()];
     while (this.#passing.length > 0) {
       const { serviceChecks = [] } = await orFail("Error querying agent", this.#client.report());
