@@ -3,11 +3,12 @@ import { listNames } from "../../base/human_text.ts";
 import { versionIn } from "../../retained/entry.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
+import { mayBeTarget } from "../fleet/member_selection.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import { isRollback, type Settings } from "../model/request.ts";
 import { awaitedText, sendingCommand } from "../model/secret_text.ts";
 import { distinct, identityOf } from "../model/version_identity.ts";
-import { commandWith } from "./command.ts";
+import { commandWith, onlyOn } from "./command.ts";
 
 /**
  * Removes the hosts that wait for a secret from the fleet's targets, as if they were down, and also those that did not
@@ -39,7 +40,10 @@ export async function planSecrets(
   const files = [...new Set(waiting.flatMap(({ awaited }) => awaited))];
   const areAllWaiting = names.length > 0 && names.length === members.targets.length;
   if (areAllWaiting && !leader.leases.isRollingOut(name)) {
-    const command = commandWith({ settings }, { namedFiles: [...settings.namedFiles, ...files] });
+    // Selected hosts that are down may have other secrets.
+    const isAll = members.selected.filter((member) => mayBeTarget(fleet, member)).length === names.length;
+    const namedFiles = [...settings.namedFiles, ...files];
+    const command = commandWith({ settings }, { namedFiles, ...!isAll && onlyOn(settings, names) });
     throw new Error(`No target can deploy, because ${awaitedText(files, listNames(names), command)}`);
   }
   // Behind another rollout, they may still get their secret in time. If not, the first one fails and says so.

@@ -128,10 +128,15 @@ export class VersionChoice {
     const present = this.#presentVersions();
     const isHere = present.some(({ version }) => version === this.#command.settings.version);
     const earlier = isHere ? [] : this.#buildsOf(known).map((build) => this.#presentOf(build));
-    const bases = [...present, ...earlier];
+    // After a failure, the user may mean the files of either version.
+    const failed = this.#presentVersions(({ runs }) =>
+      runs.slice(-1).find((run) => run.state !== "ok" && !run.isTakenBack)
+    )
+      .filter(({ files }) => present.every((base) => base.files !== files));
+    const bases = [...present, ...earlier, ...failed];
     return await this.#keepFrom(
       bases.length > 0 ? bases : this.#versionsElsewhere(),
-      (files) => this.#differentFilesText(files, present, earlier),
+      (files) => this.#differentFilesText(files, [...present, ...failed], earlier),
     );
   }
 
@@ -238,11 +243,13 @@ export class VersionChoice {
     const where = groupsText(present);
     // Under a new payload, each later group would be compared with the first group's build.
     const groups = present.filter(({ version }) => version === settings.version);
-    const commands = groups.length === present.length && present.length <= 8
-      ? `, or send one command to each group: ${
-        present.map(({ members }) => commandWith(this.#command, onlyOn(settings, members))).join(" && ")
-      }`
-      : "";
+    const members = present.flatMap((base) => base.members);
+    const commands =
+      groups.length === present.length && present.length <= 8 && new Set(members).size === members.length
+        ? `, or send one command to each group: ${
+          present.map(({ members }) => commandWith(this.#command, onlyOn(settings, members))).join(" && ")
+        }`
+        : "";
     return `${differ} the hosts have different copies${where && `: ${where}`}. ${send}${commands}`;
   }
 
@@ -271,9 +278,9 @@ export class VersionChoice {
   }
 
   /** The distinct versions that last worked on the targets, or else that they last ran. */
-  #presentVersions(): Present[] {
+  #presentVersions(runOf = presentRunOf): Present[] {
     const runs = this.#command.takers.flatMap((host) => {
-      const run = presentRunOf(host);
+      const run = runOf(host);
       return run?.version === undefined
         ? []
         : { ...identityOf(run), member: host.member, build: run.build ?? run.files };

@@ -53,8 +53,8 @@ export async function planRollback(
   // A host whose version stays reruns it only to give up a secret that this rollback undoes, or if it failed to.
   const rerun = [...settings.secrets ? routes.staying : []].filter(([name, { version }]) => {
     const last = lastRunOf(history.hosts.get(name)!);
-    return last?.version === version &&
-      (secrets.has(name) || last.intent === "rollback" && last.state !== "ok");
+    return (undoesRotation || last?.version === version) &&
+      (secrets.has(name) || last?.intent === "rollback" && last.state !== "ok");
   });
   const destinations = new Map([...routes.destinations, ...rerun]);
   const { retains, offered, warning } = retention;

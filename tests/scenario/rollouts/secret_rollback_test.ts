@@ -5,6 +5,7 @@ testEnds(
   "Rollback",
   `
 a rotation can be rolled back | ${FIRST}; v2 R K app=2; v2 R K env=e2; rb | v2(2,e1) v2(2,e1), exit 0
+-auto-rollback repairs a host that was behind | ${FIRST}; down b; v2 R K env=e2; nobuild b; up b; fix b; v2 R K env=e3 S A fail=b | v2(1,e2) v1(1,e2), exit 1
 a plain one removes a secret that came with the version | v1 R app=1; v2 R app=2 env=e1; rb | v1(1,) v1(1,), exit 0
 a return to an earlier payload can be rolled back | ${GROUPS}; v2 K app=2 @a; v2 K app=2 @b; v1; rb | v2(2,stage) v2(2,prod), exit 0
 so can an event that returned to it | ${GROUPS}; v2 K app=2 @a; v2 K app=2 @b; ev v1; rb | v2(2,stage) v2(2,prod), exit 0

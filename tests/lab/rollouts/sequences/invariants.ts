@@ -243,7 +243,7 @@ function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
   }
   const hasChanged = runs.some(({ host, version }) => {
     const { isWorking, version: had } = before.get(host)!;
-    return !isWorking || had?.text !== version.text;
+    return !isWorking || had?.text !== version.text || had.env !== version.env;
   });
   const isAway = ({ isUp, version }: HostState) =>
     !isUp && version?.text === past.lastChange(act.selected)?.version.text;
@@ -254,13 +254,16 @@ function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
 
 /**
  * 6. A payload that was sent with code to a host never runs with other code there, nor on a host that a later command
- * selects together with it. It may keep a code with which it has worked on that host, and a rollback may
+ * selects together with it. A command without code may promote a build that has worked on any host, and a rollback may
  * restore a version that has run before.
  */
-function* runsOtherCode(act: Act, _order: Order, past: Past): Findings {
+function* runsOtherCode(act: Act, order: Order, past: Past): Findings {
   const { forward, back } = partsOf(act);
   for (const { host, version } of [...forward, ...back.filter((run) => !past.hasRun(run.version))]) {
-    if (past.workedOn(host).some(({ payload, app }) => payload === version.payload && app === version.app)) {
+    const worked = (order.app === undefined ? [...act.before.keys()] : [host]).flatMap((each) =>
+      past.workedOn(each)
+    );
+    if (worked.some(({ payload, app }) => payload === version.payload && app === version.app)) {
       continue;
     }
     const codesSentTo = (hosts: readonly string[]) =>
