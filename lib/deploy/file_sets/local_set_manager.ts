@@ -114,6 +114,7 @@ export class LocalSetManager {
       versionsKept: support.versionsKept,
       retainedSet: (name) => this.#retainedSet(name),
       secretSets: (name, versions) => this.secrets.keptSets(name, versions),
+      buildOf: (name, set) => this.buildOf(name, set).build,
       takesFiles: (name) => this.#copiesFor(name) > 0,
       review: () => this.#claims.review(),
     });

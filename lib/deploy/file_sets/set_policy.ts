@@ -44,11 +44,18 @@ export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
  * @param uses one event's runs with files, oldest first.
  * @param versionsKept how many sets to keep in addition to the last run's set.
  */
-export function keptSets(uses: readonly SetUse[], versionsKept: number): FileSet[] {
+export function keptSets(
+  uses: readonly SetUse[],
+  versionsKept: number,
+  buildOf: (set: SentSet) => string | undefined,
+): FileSet[] {
   const present = uses.at(-1);
   if (present === undefined) return [];
   const good = uses.filter(({ isOk, isTakenBack }) => isOk && !isTakenBack).reverse();
-  return firstOfEachSet([present, ...good]).slice(0, 1 + versionsKept).map(({ set }) => set);
+  const sets = firstOfEachSet([present, ...good]).map(({ set }) => set);
+  // Sets that differ only in a secret don't push out an earlier build.
+  const builds = firstOfEach(sets, (set) => buildOf(set) ?? set.digest).slice(0, 1 + versionsKept);
+  return sets.filter((set, index) => index <= versionsKept || builds.includes(set));
 }
 
 /**

@@ -33,6 +33,7 @@ export interface RetentionHost {
   retainedSet(name: string): FileSet | undefined;
   /** See `LocalSecrets.keptSets`. */
   secretSets(name: string, versions: readonly FileSet[]): KeptSets;
+  buildOf(name: string, set: FileSet): string | undefined;
   takesFiles(name: string): boolean;
   /** Called periodically while any set is in its grace period. */
   review(): void;
@@ -58,7 +59,7 @@ export class SetRetention {
     for (const name of names) {
       const uses = usesOf(records.markedRuns(name));
       const retainedSet = this.#host.retainedSet(name);
-      const versions = keptSets(uses, versionsKept);
+      const versions = keptSets(uses, versionsKept, (set) => this.#host.buildOf(name, set));
       const secrets = this.#host.secretSets(name, versions);
       const needed = [...requiredSets(uses), ...retainedSet ? [retainedSet] : [], ...secrets.required];
       if (needed.length === 0 || this.#hasExpired(name, uses)) continue;

@@ -28,7 +28,7 @@ Deno.test("app env shows the form that works, and quotes no argument", async () 
   const hints = {
     "s3cret": /write KEY=VALUE.* To print the variables, run: serf app env shop$/,
     "KEY s3cret": /write KEY=VALUE/,
-    "s3cret.env": /run: serf rollout .*-keep-files -file=\.env=FILE shop VERSION$/,
+    "s3cret.env": /run: serf rollout -auto-rollback -file=\.env=FILE shop VERSION$/,
     "./s3cret": /-file=\.env=FILE/,
     "-unset B s3cret": /repeat the flag: -unset=KEY1 -unset=KEY2$/,
     "A=my s3cret": /^Invalid argument 2 .* quote a value that contains spaces$/,

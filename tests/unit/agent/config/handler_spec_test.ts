@@ -72,7 +72,7 @@ Deno.test("parseEventHandler() says what is wrong in an object, and names the ne
     [
       { command: "x", constructor: 1 },
       "Invalid event handler 'x': unknown key 'constructor'. " +
-      "Use one of: command, events, tags, timeout, parallel, once, retained, retries, files, signers, restarts, drain, check_timeout, only_if, prepare, services",
+      "Use one of: command, events, tags, timeout, parallel, once, retained, retries, files, secrets, signers, restarts, drain, check_timeout, only_if, prepare, services",
     ],
     [{ command: 3 }, "Invalid event handler: 'command' must be a string"],
     [
