@@ -95,8 +95,9 @@ export async function serveLogs(
   const lines = chosen.length === 0 ? [] : await readJournal(app.name, chosen, count, platform);
   if (!isExplanation) return caller.say(JSON.stringify(answerWith(processes, lines)));
   if (chosen.length !== 1) return;
+  const explained = app.processes.find(({ name }) => name === chosen[0])!;
   const log = failedRun(lines, platform.clock.wallMs() * 1_000);
-  for (const line of await explanationLines(serviceOf(app.name, chosen[0]!), log, platform)) caller.say(line);
+  for (const line of await explanationLines(app, explained, log, platform)) caller.say(line);
 }
 
 /** A line as `serf app logs` shows it, without colors. */

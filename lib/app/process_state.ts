@@ -1,10 +1,19 @@
 /** Determines the state of an application process that runs under systemd. Does not require D-Bus. */
 import { attempt } from "../base/attempt.ts";
 import { parseJson } from "../base/json.ts";
-import { encodeProcessLine, type ProcessFacts } from "../app_contract/process_line.ts";
+import { encodeProcessLine, type ProcessFacts, runningText } from "../app_contract/process_line.ts";
 import { described, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Platform } from "../platform/platform.ts";
-import { bootDirectory, bootLink, RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";
+import {
+  type App,
+  bootDirectory,
+  bootLink,
+  type Process,
+  RUNTIME_PARENT,
+  serviceOf,
+  UNIT_DIRECTORY,
+} from "./app.ts";
+import { portNote, readListeners } from "./port_note.ts";
 import { outputOf } from "./shell.ts";
 
 /** The kinds of messages that systemd logs about a unit, keyed by their IDs in `sd-messages.h`. */
@@ -20,8 +29,8 @@ const KINDS = {
 } as const;
 /** systemd logs a start that a condition prevented with the same ID as a real one. */
 const SKIPPED_START = / (?:was|being) skipped\b|skipped, unmet condition/;
-/** How many messages to read. Each crash and restart produces up to seven. */
-const MESSAGES_MAX = 40;
+/** How many messages to read. Each crash and restart produces up to seven, and `CRASHES_MAX` of them must fit. */
+const MESSAGES_MAX = 50;
 /** After this time, the previous process's exit no longer explains why a check is failing. */
 const RECENT_END_MS = 60_000;
 /** An OOM kill doesn't stop the unit. If the process exits within this time of one, the exit is blamed on the kill. */
@@ -48,6 +57,8 @@ export interface UnitRecords {
   readonly messages: readonly Message[];
   /** Undefined if the process is not running. */
   readonly startedAtMs: number | undefined;
+  /** The user that the process runs as. Undefined if it is not running. */
+  readonly uid: number | undefined;
   /** When `serf app add` wrote the unit file. */
   readonly writtenAtMs: number | undefined;
   /** True if the unit does not start at boot. */
@@ -68,6 +79,8 @@ interface Course {
   startedAtMs?: number;
   stoppedAtMs?: number;
   end?: End;
+  /** When each run ended. systemd's own counter is no substitute, because it can include the previous version's. */
+  exitsAtMs?: number[];
   restarts?: number;
 }
 
@@ -76,21 +89,31 @@ interface Course {
  * @param log the log lines of the failed run.
  */
 export async function explanationLines(
-  service: string,
+  app: App,
+  { name, port }: Process,
   log: readonly { readonly atUs: number; readonly text: string }[],
   platform: Pick<Platform, "runScript" | "clock">,
 ): Promise<string[]> {
-  const facts = processFacts(await readRecords(service, platform), platform.clock.wallMs());
+  const records = await readRecords(serviceOf(app.name, name), platform);
+  const facts = processFacts(records, platform.clock.wallMs());
+  const assigned = app.processes.map((each) => each.port);
+  const note = facts.state === "running" && port !== undefined
+    ? portNote({ port, uid: records.uid, assigned }, await readListeners(platform))
+    : undefined;
   // Omit the log if the process was stopped deliberately, because there is no error to show.
   const shown = facts.state === "stopped" || facts.state === "disabled" ? [] : log;
-  return [...shown.map(({ atUs, text }) => `${timeText(atUs / 1_000)} ${text}`), encodeProcessLine(facts)];
+  return [
+    ...shown.map(({ atUs, text }) => `${timeText(atUs / 1_000)} ${text}`),
+    ...note ? [note] : [],
+    encodeProcessLine(facts),
+  ];
 }
 
 export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts {
   const { messages, startedAtMs, writtenAtMs = -Infinity, isDisabled } = records;
-  const { stoppedAtMs, end, restarts = 0 } = courseOf(messages);
+  const { stoppedAtMs, end, exitsAtMs = [], restarts = 0 } = courseOf(messages);
   const since = (state: ProcessFacts["state"], atMs: number, text: string) => {
-    return { state, ageMs: nowMs - atMs, text };
+    return { state, ageMs: nowMs - atMs, text, exitAgesMs: exitsAtMs.map((exitAtMs) => nowMs - exitAtMs) };
   };
   const stopped = (atMs: number, text: string) =>
     isDisabled ? since("disabled", atMs, `${text}, and its unit is disabled`) : since("stopped", atMs, text);
@@ -112,7 +135,7 @@ export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts 
     );
   }
   const earlier = history === undefined ? "" : `. The previous process ${history}`;
-  return since("running", startedAtMs, `was started at ${timeText(startedAtMs)} and is running${earlier}`);
+  return since("running", startedAtMs, runningText(timeText(startedAtMs)) + earlier);
 }
 
 /** @param monotonicUs the system's monotonic time, which gives true ages even if the clock was set after the boot. */
@@ -139,7 +162,7 @@ export async function readRecords(
   platform: Pick<Platform, "runScript">,
 ): Promise<UnitRecords> {
   // systemd recreates this directory on each start. Check it first, so that any later exit shows up in the journal.
-  const startedAtMs = modifiedAtMs(`/run/${RUNTIME_PARENT}/${service}`);
+  const directory = attempt(() => Deno.lstatSync(`/run/${RUNTIME_PARENT}/${service}`));
   // The _PID field cannot be forged.
   const matches = `_PID=1 UNIT=${service}.service`;
   const options = `--quiet --boot --output=json --lines=${MESSAGES_MAX}`;
@@ -147,7 +170,8 @@ export async function readRecords(
   return {
     // journalctl's warnings are not JSON.
     messages: output.split("\n").map((line) => (parseJson(line) ?? {}) as Message),
-    startedAtMs,
+    startedAtMs: directory?.mtime?.getTime(),
+    uid: directory?.uid ?? undefined,
     writtenAtMs: modifiedAtMs(`${UNIT_DIRECTORY}/${service}.service`),
     isDisabled: modifiedAtMs(bootLink(service)) === undefined,
     isHeld: modifiedAtMs(bootDirectory(service.replace(/-\w+$/, ""))) !== undefined,
@@ -182,6 +206,8 @@ function courseOf(messages: readonly Message[]): Course {
       if (!isRestarting) course = { stoppedAtMs: atMs };
     } else if (course.stoppedAtMs === undefined) {
       const end = endOf(kind, message);
+      // systemd can log several messages about one exit.
+      if (end !== undefined && course.end === earlierEnd) (course.exitsAtMs ??= []).push(atMs);
       if (end !== undefined) course.end = { ...end, atMs };
     }
     // systemd can log the exit and the OOM kill in either order.

@@ -46,6 +46,10 @@ export class Check {
     this.runner = new CheckRunner(spec, platform, turns, (failure) => this.#onResult(failure));
   }
 
+  get passedMs(): number {
+    return this.#passedMs;
+  }
+
   stop(): void {
     this.runner.stop();
     this.explainer.clear();

@@ -15,6 +15,7 @@ import { OutputTail } from "../support/output_tail.ts";
 const TIMEOUT_MS = 5_000;
 /** Minimum interval between runs, from start to start. A check can fail five times a second. */
 const THROTTLE_MS = 3_000;
+const HURRIED_THROTTLE_MS = 1_000;
 /** The interval between runs while a failure is new, and once it is older than NEW_FAILURE_MS. */
 const EARLY_INTERVAL_MS = 10_000;
 const LATE_INTERVAL_MS = 60_000;
@@ -31,6 +32,8 @@ export class Explainer {
   newest: Explanation | undefined = undefined;
   /** The monotonic start time of the service's process. Defined only if the last run reported it as running. */
   processStartedMs: number | undefined = undefined;
+  /** The process's latest exits according to the last run, and when that run began. The times are monotonic. */
+  processExits: { readonly atMs: readonly number[]; readonly askedMs: number } | undefined = undefined;
   readonly #command: string;
   readonly #onResult: () => void;
   readonly #platform: ExplainerPlatform;
@@ -40,7 +43,8 @@ export class Explainer {
   #run: { readonly abort: AbortController; readonly output: OutputTail } | undefined = undefined;
   #beganMs = -Infinity;
   #hasProcess = false;
-  #isRequested = false;
+  /** Defined while a run is requested: how long after the start of the last run it may begin. */
+  #throttleMs: number | undefined = undefined;
   /** Undefined while the explanation doesn't need refreshing. */
   #failingSinceMs: number | undefined = undefined;
 
@@ -66,7 +70,13 @@ export class Explainer {
 
   /** Requests a new run as soon as possible. A run that is already in progress does not count. */
   request(): void {
-    this.#isRequested = this.#command !== "";
+    if (this.#command !== "") this.#throttleMs ??= THROTTLE_MS;
+    this.#beginIfDue();
+  }
+
+  /** Like {@linkcode request}, for the few seconds in which a rollout's verdict depends on the result. */
+  hurry(): void {
+    if (this.#command !== "") this.#throttleMs = HURRIED_THROTTLE_MS;
     this.#beginIfDue();
   }
 
@@ -76,10 +86,11 @@ export class Explainer {
     this.#platform.clock.disarm(this.#timeout);
     this.#run?.abort.abort();
     this.#run = undefined;
-    this.#isRequested = false;
+    this.#throttleMs = undefined;
     this.#failingSinceMs = undefined;
     this.newest = undefined;
     this.processStartedMs = undefined;
+    this.processExits = undefined;
   }
 
   #beginIfDue(): void {
@@ -93,7 +104,7 @@ export class Explainer {
 
   /** The interval between the last run and the next, from start to start. Undefined if no run is needed. */
   #intervalMs(): number | undefined {
-    if (this.#isRequested) return THROTTLE_MS;
+    if (this.#throttleMs !== undefined) return this.#throttleMs;
     if (this.#failingSinceMs === undefined || this.#command === "") return undefined;
     return this.#beganMs - this.#failingSinceMs < NEW_FAILURE_MS ? EARLY_INTERVAL_MS : LATE_INTERVAL_MS;
   }
@@ -103,7 +114,7 @@ export class Explainer {
     const run = { abort: new AbortController(), output: new OutputTail(OUTPUT_BYTES_MAX) };
     this.#run = run;
     this.#beganMs = clock.nowMs();
-    this.#isRequested = false;
+    this.#throttleMs = undefined;
     this.#hasProcess = true;
     clock.arm(this.#timeout, TIMEOUT_MS);
     const onOutput = (chunk: Uint8Array) => run.output.write(chunk);
@@ -127,12 +138,14 @@ export class Explainer {
     const lines = [...linesOf(output), ...remark === "" ? [] : [`(the 'explain' command ${remark})`]];
     const process = decodeProcessLine(lines.at(-1) ?? "");
     const atMs = clock.wallMs();
-    this.newest = process === undefined ? { atMs, lines: lines.slice(-LINES_MAX) } : {
+    this.newest = process === undefined ? { atMs, lines: lines.slice(-LINES_MAX).map(shortened) } : {
       atMs,
-      lines: [PROCESS_LINE_START + process.text, ...lines.slice(-LINES_MAX, -1)],
+      lines: [PROCESS_LINE_START + process.text, ...lines.slice(-LINES_MAX, -1)].map(shortened),
       process: process.state,
     };
     this.processStartedMs = process?.state === "running" ? clock.nowMs() - process.ageMs : undefined;
+    const exitsMs = process?.exitAgesMs?.map((ageMs) => clock.nowMs() - ageMs);
+    this.processExits = exitsMs && { atMs: exitsMs, askedMs: this.#beganMs };
     this.#onResult();
   }
 }
@@ -146,8 +159,9 @@ function linesOf(output: OutputTail): string[] {
   const lines = readableOutput(bytes, []).toWellFormed().split("\n")
     .map((line) => line.replaceAll("\t", "  ").trimEnd()).filter((line) => line !== "");
   const isFirstCut = output.total > bytes.length && lines.length > 1;
-  return lines.slice(isFirstCut ? 1 : 0)
-    .map((line) =>
-      line.length > LINE_LENGTH_MAX ? `${line.slice(0, LINE_LENGTH_MAX).toWellFormed()}...` : line
-    );
+  return lines.slice(isFirstCut ? 1 : 0);
+}
+
+function shortened(line: string): string {
+  return line.length > LINE_LENGTH_MAX ? `${line.slice(0, LINE_LENGTH_MAX).toWellFormed()}...` : line;
 }

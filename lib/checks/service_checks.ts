@@ -12,6 +12,7 @@ import { CheckFile, type CheckFilePlatform, type ChecksReport } from "./check_fi
 import type { CheckSpec, Tags } from "./check_spec.ts";
 import { CheckState } from "./check_state.ts";
 import { allTagsOf, copiesOf, validateTags } from "./copies.ts";
+import { type CrashLoop, watchForCrashLoop } from "./crash_loop.ts";
 import { Drains } from "./drains.ts";
 import { ALL, covers, type Hold } from "./targets.ts";
 import type { ProbePlatform } from "./probes.ts";
@@ -256,6 +257,11 @@ export class ServiceChecks {
   /** The latest `explain` output from the first failing check for these services that has any. Otherwise empty. */
   explanationOf(targets: readonly string[]): readonly string[] {
     return this.#failing(targets).find(({ explainer }) => explainer.newest)?.explainer.newest?.lines ?? [];
+  }
+
+  /** See {@linkcode watchForCrashLoop}. */
+  crashLoopOf(targets: readonly string[], restartedMs: ReadonlyMap<string, number>): CrashLoop | undefined {
+    return this.#isRunning ? watchForCrashLoop(this.#failing(targets), restartedMs) : undefined;
   }
 
   /** Replaces the holds. The caller publishes the tags. @param deploying see `DeploymentActivity`. */

@@ -54,6 +54,7 @@ _serf_value() {
     "agent -event-handler") : ;;
     "agent -dns-addr") : ;;
     "agent -log-level") _serf_words "trace debug info warn err" "$3" ;;
+    "app -check-timeout") : ;;
     "app -disposable") : ;;
     "app -exclude") : ;;
     "app -format") _serf_words "text json" "$3" ;;
@@ -265,7 +266,7 @@ _serf() {
   if [[ $current == -* ]]; then
     case $command in
       agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}cluster ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}token-dir ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
-      app) _serf_words "${dash}disposable ${dash}dry-run ${dash}exclude ${dash}f ${dash}follow ${dash}format ${dash}host ${dash}min-healthy ${dash}n ${dash}node ${dash}persist ${dash}signers ${dash}since ${dash}tag ${dash}unset ${dash}wide ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      app) _serf_words "${dash}check-timeout ${dash}disposable ${dash}dry-run ${dash}exclude ${dash}f ${dash}follow ${dash}format ${dash}host ${dash}min-healthy ${dash}n ${dash}node ${dash}persist ${dash}signers ${dash}since ${dash}tag ${dash}unset ${dash}wide ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       deployed) _serf_words "${dash}history ${dash}log ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       doctor) _serf_words "${dash}all ${dash}service ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       drain) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;

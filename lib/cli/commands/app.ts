@@ -38,10 +38,14 @@ const ACTIONS: ReadonlyMap<string, Action> = new Map([
   ["persist", { run: persist, argsMax: Infinity }],
   ["remove", { run: remove, argsMax: 0 }],
   ["run", { run, argsMax: Infinity }],
-  ["env", { run: env, argsMax: Infinity, flags: ["dry-run", "min-healthy", "unset"] }],
+  ["env", { run: env, argsMax: Infinity, flags: ["check-timeout", "dry-run", "min-healthy", "unset"] }],
   ["logs", { run: logs, argsMax: 1, flags: ["exclude", "f", "follow", "n", "node", "since"] }],
   ["status", { run: status, argsMax: 0, flags: ["format", "wide"] }],
-  ["restart", { run: restart, argsMax: 0, flags: ["dry-run", "format", "min-healthy", "node", "tag"] }],
+  ["restart", {
+    run: restart,
+    argsMax: 0,
+    flags: ["check-timeout", "dry-run", "format", "min-healthy", "node", "tag"],
+  }],
   // These actions are internal. Only the scripts and units that `add` generates use them.
   ["call", { run: call, argsMax: 2 }],
   ["hold", { run: hold, argsMax: 0 }],
@@ -76,6 +80,12 @@ const ALTERNATIVES: ReadonlyMap<string, string> = new Map([
 ]);
 
 const OWN_FLAGS = [
+  flag(
+    "check-timeout",
+    "duration",
+    "=1m",
+    "With 'env' and 'restart', how long to wait for a host's health checks to pass, as in 'serf rollout'.",
+  ),
   flag(
     "disposable",
     "list",

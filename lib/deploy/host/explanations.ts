@@ -13,6 +13,7 @@ export class Explanations {
   readonly #clock: Clock;
   readonly #services: HostServices;
   readonly #waiting = new WeakSet<Run>();
+  readonly #settled = new WeakSet<Run>();
 
   constructor(clock: Clock, services: HostServices) {
     this.#clock = clock;
@@ -21,7 +22,13 @@ export class Explanations {
 
   /** True while {@linkcode fetch} is waiting for this run's explanation. */
   isDue(run: Run): boolean {
-    return this.#waiting.has(run);
+    return this.#waiting.has(run) && !this.#settled.has(run);
+  }
+
+  /** Attaches the output that made the run fail. Fetching more would only delay the rollback. */
+  settle(run: Run, lines: readonly string[]): void {
+    this.#settled.add(run);
+    run.explain(lines);
   }
 
   /** Reruns the `explain` command and attaches its output to the run. Earlier output may describe another version. */
@@ -30,7 +37,7 @@ export class Explanations {
       countedChecks(this.#services, run.scope.checks).filter(({ status, canExplain }) =>
         status === "failing" && canExplain
       );
-    if (this.isDue(run) || failing().length === 0) return;
+    if (this.isDue(run) || this.#settled.has(run) || failing().length === 0) return;
     const askedAtMs = this.#clock.wallMs();
     const endMs = this.#clock.nowMs() + EXPLAIN_MS;
     const newest = () => failing().find(({ explanation }) => explanation && explanation.atMs >= askedAtMs);
@@ -42,7 +49,7 @@ export class Explanations {
       await sleep(this.#clock, POLL_MS);
     }
     const lines = newest()?.explanation?.lines;
-    if (lines !== undefined) run.explain(lines);
+    if (lines !== undefined && !this.#settled.has(run)) run.explain(lines);
     this.#waiting.delete(run);
   }
 }

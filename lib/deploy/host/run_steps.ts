@@ -4,6 +4,7 @@
  * up on a missed deployment.
  */
 import { formatGoDuration } from "../../base/go_duration.ts";
+import { CRASHES_MAX } from "../../app_contract/process_line.ts";
 import { isNormalStart, startingText } from "../../app_contract/worker_start.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { UNVERIFIED_TEXT } from "../../handlers/prepare_failure.ts";
@@ -30,6 +31,7 @@ const EXPLAIN_MS = 5_000;
 const TRIAL_MS = 60_000;
 const FOREIGN_CHECK_ADVICE =
   "It also failed before the run. If it belongs to another application, set the handler's 'services' key";
+const CRASH_ADVICE = "To keep waiting, for example while a dependency starts, set -check-timeout";
 /** The check's error is truncated to this length, to leave room for the advice in the failure message. */
 const FAULT_LENGTH_MAX = 360;
 
@@ -339,7 +341,9 @@ export class RunSteps {
       if (passes > 0 && results.every(({ threshold }) => passes >= threshold)) return undefined;
       this.#returns.count(results);
       if (lost !== undefined) fault = lostServiceText(lost);
-      if (failed !== undefined) fault = `${FIXED_TEXTS.check} '${failed.name}' fails: ${failed.failure}`;
+      if (failed !== undefined) fault = faultOf(failed);
+      const crashLoop = this.#findCrashLoop();
+      if (crashLoop !== undefined) return crashLoop;
       const progress = failed !== undefined && broken === undefined ? startingText(failed.name) : fault;
       run.waitForCheck(passes === 0 ? failureOf(progress) : undefined);
       if (clock.nowMs() >= explainMs) {
@@ -354,12 +358,29 @@ export class RunSteps {
     return failureOf(checkTimeoutText(formatGoDuration(limitMs), fault), "checks");
   }
 
+  /** Giving up early helps only with a new version or secret. Any other run has nothing better to go back to. */
+  #findCrashLoop(): Failure | undefined {
+    const { request, env, scope } = this.#run;
+    if (!request.hasDefaultTimeout || env["SERF_TRIGGER"] !== "rollout" || env["SERF_REPEAT"]) {
+      return undefined;
+    }
+    const loop = this.#host.services.checks?.crashLoopOf(scope.checks, this.#returns.restartedMs);
+    if (loop === undefined) return undefined;
+    this.#explanations.settle(this.#run, loop.lines);
+    const fault = `${faultOf(loop).slice(0, FAULT_LENGTH_MAX)}. ${CRASH_ADVICE}`;
+    return failureOf(checkTimeoutText(`${CRASHES_MAX} crashes in a row`, fault), "checks");
+  }
+
   /** True if a later run installed a different version, so the health checks would be testing that version instead. */
   #isReplaced(): boolean {
     const runs = begunRuns(this.#host.records.of(this.#run.request.name));
     const own = runs.find(({ id }) => id === this.#run.id);
     return own !== undefined && runs.some((other) => other.id > own.id && !isSameVersion(other, own));
   }
+}
+
+function faultOf({ name, failure }: Pick<CheckResult, "name" | "failure">): string {
+  return `${FIXED_TEXTS.check} '${name}' fails: ${failure}`;
 }
 
 /**

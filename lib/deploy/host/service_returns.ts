@@ -16,6 +16,8 @@ export const CHECK_PAUSE_MS = 1_000;
 const LINE_LENGTH_MAX = 1_000;
 
 export class ServiceReturns {
+  /** When a handler reported that it had restarted each of its services, on the monotonic clock. */
+  readonly restartedMs = new Map<string, number>();
   readonly #host: Host;
   readonly #run: Run;
   readonly #publishHolds: () => Promise<void>;
@@ -46,7 +48,9 @@ export class ServiceReturns {
         const lines = (rest + decoder.decode(chunk, { stream: true })).split("\n");
         rest = lines.pop()!.slice(0, LINE_LENGTH_MAX);
         const restarted = lines.flatMap((line) => serviceInNotice(line) ?? []);
-        for (const service of restarted) unfinished.delete(service);
+        for (const service of restarted) {
+          if (unfinished.delete(service)) this.restartedMs.set(service, this.#host.clock.nowMs());
+        }
         if (restarted.length > 0) void this.#checkDuringHandlers();
       },
       onEnd: (end) => {

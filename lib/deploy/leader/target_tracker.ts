@@ -239,6 +239,7 @@ export class TargetTracker {
       by,
       from: self,
       checkMs,
+      ...!settings.checkMs && !facts.checkMs && { hasDefaultTimeout: true },
       observeMs,
       restartMs,
     };

@@ -32,6 +32,8 @@ export interface RunRequest {
   readonly isForSecrets?: boolean;
   /** Why the leader started the run. Only for a rollout. */
   readonly intent?: Intent;
+  /** True for a rollout if neither `-check-timeout` nor `check_timeout` is set. Missing if its leader runs 2.0.0. */
+  readonly hasDefaultTimeout?: boolean;
   /** True for an event that was still queued for its handler when the agent stopped. */
   readonly isRestored?: boolean;
   /** True if another handler has already started for this request. */

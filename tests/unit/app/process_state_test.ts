@@ -1,5 +1,9 @@
 import { processFacts } from "../../../lib/app/process_state.ts";
-import { decodeProcessLine, encodeProcessLine } from "../../../lib/app_contract/process_line.ts";
+import {
+  decodeProcessLine,
+  encodeProcessLine,
+  hasNeverExited,
+} from "../../../lib/app_contract/process_line.ts";
 import { excerptOf } from "../../../lib/deploy/model/log_lines.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
@@ -74,6 +78,29 @@ Deno.test("earlier exits of a process are no longer reported after a manual stop
   );
 });
 
+Deno.test("each exit since the last deliberate start counts once, whatever systemd's own counter says", () => {
+  const agesOf = (...entries) => {
+    const messages = entries.flat().map((entry, i) => ({ ...entry, __REALTIME_TIMESTAMP: `${i}000` }));
+    return processFacts({ messages }, 100).exitAgesMs;
+  };
+  const crash = [exited("1"), failed("exit-code")];
+  const again = [restarted("21"), STOPPED, STARTED];
+  deepEqual(agesOf(STARTED), []);
+  deepEqual(agesOf(STARTED, crash, again, exited("137"), failed("oom-kill"), again, SUCCEEDED), [99, 94, 89]);
+  deepEqual(agesOf(crash, again, crash, STOPPED, STARTED, crash), [91]);
+  deepEqual(agesOf(crash, again, STOPPING, exited("143"), SUCCEEDED, STOPPED, STARTED), []);
+});
+
+Deno.test("only a process that is in its first run has never exited", () => {
+  const isFirstRun = (...args) => hasNeverExited([told(...args).replace(/^\S+/, "serf: the process"), "log"]);
+  const crash = [STARTED, exited("1"), restarted("1"), STARTED];
+  equal(isFirstRun([STARTED], { startedAtMs: 100_000 }), true);
+  equal(isFirstRun(crash, { startedAtMs: 100_000 }), false);
+  equal(isFirstRun(crash, { startedAtMs: 100_000 }, 200), false);
+  equal(isFirstRun([STOPPED]), false);
+  equal(hasNeverExited([]), false);
+});
+
 Deno.test("a process with no journal entries is reported as running, starting or never started", () => {
   equal(told([], { startedAtMs: 100_000 }, 9_000), `running: was started ${AT} and is running`);
   equal(told([], { writtenAtMs: 100_000 }), `running: was set up ${AT} and is starting`);
@@ -96,6 +123,8 @@ Deno.test("a process with no journal entries is reported as running, starting or
 Deno.test("a process's status line decodes to the same facts, and is kept in an excerpt", () => {
   const facts = { state: "out-of-memory", ageMs: 1_500, text: "was killed" };
   deepEqual(decodeProcessLine(encodeProcessLine(facts)), facts);
+  const line = encodeProcessLine({ ...facts, exitAgesMs: [7, 6, 5, 4, 3, 2.2, -1] });
+  deepEqual(decodeProcessLine(line), { ...facts, exitAgesMs: [5, 4, 3, 2, 0] });
   equal(decodeProcessLine("serf: the process is fine [fine 1 ms]"), undefined);
   deepEqual(excerptOf(["serf: the process runs", "a", "b", "c"], 3), ["serf: the process runs", "b", "c"]);
 });

@@ -96,6 +96,12 @@ Deno.test("an explanation starts with the line about the process, even if a long
   deepEqual([explanation.lines, explanation.process], [[HIDDEN], "killed"]);
 });
 
+Deno.test("a long line about the process is shortened only after it has been decoded", async () => {
+  const host = await failingHost();
+  const [line] = await print(host, encodeProcessLine({ state: "killed", ageMs: 0, text: "x ".repeat(200) }));
+  deepEqual([line.length, checkOf(host).explanation.process], [303, "killed"]);
+});
+
 Deno.test("explain is stopped after 5 s, and the explanation mentions a timeout or a failure without output", async () => {
   const host = await failingHost();
   host.scripts[0]!.print("so far");
