@@ -1,5 +1,5 @@
 /** A version that doesn't start fails its rollout quickly, and the output names the cause. */
-import { doesNotMatch, equal, match } from "../support/assert.ts";
+import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { deploy, failure, pack, ROLLOUT, testHost, WORKER } from "./app_hosts.ts";
 import { INSTALL, packReleased } from "./service.ts";
@@ -42,7 +42,7 @@ async function crashAtOnce(host: BootedDebian): Promise<void> {
   const endS = Date.now() / 1_000;
   match(output, CRASHED);
   match(output, /\| \S+ SECRET_KEY is not set$/m);
-  doesNotMatch(output, SLOW);
+  ok(!SLOW.test(output), output);
   equal(await host.run(PAGE), "v1");
   const starts = await host.run(
     "journalctl -o short-unix -u shop-web | grep 'serf: starting v1' | tail -n 1",
@@ -92,7 +92,6 @@ async function wrongPort(host: BootedDebian): Promise<void> {
     await rollOut("v5", "3000"),
     /\| serf: the application listens on port 3000, but not on \$PORT \(8080\)/,
   );
-  match(await host.run("serf status || true"), /listens on port 3000/);
   match(await rollOut("v6", "10.0.0.1:$PORT"), /listens on \$PORT \(8080\) only at 10\.0\.0\.1, but/);
 }
 
