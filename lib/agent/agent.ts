@@ -27,6 +27,7 @@ import { DiskWatch } from "../support/disk_watch.ts";
 import { AgentHistory } from "./history/agent_history.ts";
 import type { HistoryPeriod } from "./history/history_exchange.ts";
 import { EventHandlers } from "../handlers/event_handlers.ts";
+import { SurvivingScripts } from "../handlers/surviving_scripts.ts";
 import { type EventListener, EventOutlet } from "./event_outlet.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
@@ -167,10 +168,11 @@ export class Agent {
     this.#requests = new RequestLog(platform.clock, logger);
     this.#selfJoin = new SelfJoinWarning(this, platform);
     this.metrics = metrics;
+    const survivors = new SurvivingScripts(platform, started.extras, logger);
     this.handlers = new EventHandlers(config.eventHandlers, serf, platform, logger, metrics, serf.events, {
       admit: (...request) => this.deployments.admit(...request),
       onReplaced: () => this.deployments.onReplaced(),
-    });
+    }, survivors);
     this.losses = new Losses(platform.clock, serf.events, this.handlers.dropped, history);
     this.history = history;
     this.disk = disk;
@@ -180,7 +182,7 @@ export class Agent {
     serf.events.onSkipped = (cause) => history.onEventsSkipped(cause);
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
     this.calls = new PeerCalls(serf, platform.clock);
-    this.deployments = this.#startDeployments(started, platform);
+    this.deployments = this.#startDeployments(started, platform, survivors);
     connectOnceRuns(this.handlers.once, this.calls);
     this.finished = promise;
     this.#platform = platform;
@@ -209,6 +211,7 @@ export class Agent {
   #startDeployments(
     { serf, tags, retainedStorage, recordStorage, extras, fileSupport }: StartedSerf,
     platform: Platform,
+    survivors: SurvivingScripts,
   ): Deployments {
     const { calls, handlers, history, logger, hostServices: services } = this;
     const startFault = () => this.startFault();
@@ -222,6 +225,7 @@ export class Agent {
       serf,
       calls,
       handlers,
+      survivors,
       services,
       platform,
       logger,

@@ -9,6 +9,7 @@ import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import type { EventHandler } from "../handlers/event_handler.ts";
 import type { AdmittedRun, EventHandlers, RunAdmitter } from "../handlers/event_handlers.ts";
 import { sourceOf } from "../handlers/event_source.ts";
+import type { SurvivingScripts } from "../handlers/surviving_scripts.ts";
 import type { DeploymentReport } from "../report/deployments.ts";
 import type { Platform } from "../platform/platform.ts";
 import { EventOrder } from "../retained/event_order.ts";
@@ -56,6 +57,8 @@ export interface DeploymentsOptions {
   readonly serf: Serf;
   readonly calls: PeerCalls;
   readonly handlers: EventHandlers;
+  /** Closed by `Deployments.stop`. */
+  readonly survivors: SurvivingScripts;
   readonly services: HostServices;
   readonly platform: Pick<Platform, "clock" | "random" | "uptimeMs" | "runScript">;
   readonly logger: Logger;
@@ -107,6 +110,10 @@ export class Deployments implements RunAdmitter {
     // Read these times before creating the deployer, which updates the records of the runs that it resumes.
     const awayMs = awayTimes(this.#records.all, clock.wallMs());
     this.#deployer = new Deployer(host, this.#state);
+    host.survivors.onExit = () => {
+      host.handlers.startAll();
+      this.#deployer.review();
+    };
 
     const context: LeaderContext = {
       cluster,
@@ -213,6 +220,7 @@ export class Deployments implements RunAdmitter {
 
   stop(): void {
     this.files.close();
+    this.#host.survivors.close();
     this.#deployer.close();
     this.#leases.close();
     this.#records.close();
@@ -246,12 +254,13 @@ export class Deployments implements RunAdmitter {
   }
 
   #openFiles(): LocalSetManager {
-    const { serf, extras, fileSupport } = this.#options;
+    const { serf, extras, fileSupport, survivors } = this.#options;
     return new LocalSetManager({
       cluster: this.#cluster,
       support: fileSupport,
       serf,
       extras,
+      survivors,
       records: this.#records,
       retained: this.retained,
       logger: this.#logger,
@@ -262,12 +271,13 @@ export class Deployments implements RunAdmitter {
   }
 
   #createHost(): Host {
-    const { serf, handlers, services, platform, startFault } = this.#options;
+    const { serf, handlers, survivors, services, platform, startFault } = this.#options;
     const { retained, files } = this;
     return {
       cluster: this.#cluster,
       leases: this.#leases,
       handlers,
+      survivors,
       services,
       records: this.#records,
       history: new HostHistory({ records: this.#records, retained, files, clock: platform.clock }),

@@ -36,7 +36,7 @@ const NO_EVENT_LOG: HandlerEventLog = { journal: undefined, senderOf: () => "", 
 export class EventHandlers {
   readonly dropped: DroppedRuns;
   readonly once: OnceRuns;
-  readonly #parts: TransferParts & ClaimParts;
+  readonly #parts: TransferParts & ClaimParts & Pick<RunContext, "survivors">;
   readonly #eventLog: HandlerEventLog;
   // Saved events that are waiting to be coalesced. The coalescer limits how many there can be.
   readonly #buffered = new Map<UserEvent, SavedEvent>();
@@ -50,6 +50,7 @@ export class EventHandlers {
     metrics: MetricsSink = NO_METRICS,
     eventLog: HandlerEventLog = NO_EVENT_LOG,
     admitter: RunAdmitter = ADMIT_ALL,
+    survivors?: RunContext["survivors"],
   ) {
     const { clock } = platform;
     const list = new HandlerList(handlers);
@@ -59,6 +60,7 @@ export class EventHandlers {
       list,
       saved,
       dropped,
+      survivors,
       clock,
       logger,
       ownerOf: (log) => eventLog.senderOf(log),
@@ -68,8 +70,8 @@ export class EventHandlers {
     const runLines = new LogLimiter(clock, logger, RUN_LINES_BURST, RUN_LINES_PER_SECOND);
     const shared = { list, saved, dropped, queues, once, cluster, runLines };
     const onFailure = (command: string, failure: string) => this.onFailure(command, failure);
-    const scheduler = new RunScheduler({ ...shared, platform, metrics, onFailure });
-    this.#parts = { ...shared, scheduler, admitter, logger };
+    const scheduler = new RunScheduler({ ...shared, platform, survivors, metrics, onFailure });
+    this.#parts = { ...shared, scheduler, admitter, logger, survivors };
     this.#eventLog = eventLog;
     this.dropped = dropped;
     this.once = once;
@@ -167,6 +169,15 @@ export class EventHandlers {
     const { queues, scheduler } = this.#parts;
     if (scheduler.isClosed) queues.drop(run, "ended");
     else scheduler.enqueue(run);
+  }
+
+  /** True if the handler would have to wait for its earlier runs of this user event, including survivors. */
+  isBusy(handler: EventHandler, name: string): boolean {
+    const { queues, survivors } = this.#parts;
+    const runs = [...queues.byScript.get(handler.script)?.running.keys() ?? []];
+    return runs.filter(({ event }) => event.type === "user" && event.name === name).length >=
+        handler.parallel ||
+      survivors?.blocks(name, handler, this.configured) === true;
   }
 
   /** Runs a handler's `only_if` command immediately, bypassing its queue. */

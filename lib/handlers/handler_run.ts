@@ -18,6 +18,7 @@ import { prepareFailure, UNVERIFIED_TEXT } from "./prepare_failure.ts";
 import { scriptInput, type TaggedNode } from "./script_input.ts";
 import { type RunEnd, type ScriptRun, STOPPED_TEXT } from "./script_queue.ts";
 import { runScriptFor, type Script, type ScriptOutcome, type ScriptWatcher } from "./script_runner.ts";
+import type { SurvivingScripts } from "./surviving_scripts.ts";
 import { SignatureError } from "./signatures/signature_error.ts";
 import { type VerificationPlatform, verifyVersion } from "./signatures/verification.ts";
 
@@ -31,6 +32,7 @@ type HandlerOutcome = ScriptOutcome & { readonly end: RunEnd };
 export interface RunContext {
   readonly platform: VerificationPlatform;
   readonly logger: Logger;
+  readonly survivors: SurvivingScripts | undefined;
   self(): TaggedNode;
   isStopped(): boolean;
   /** Called once the handler's own script has a shell, which may still be waiting for its input. */
@@ -155,19 +157,25 @@ function runCondition(
   return runCommand(context, run, { script: onlyIf!, timeoutMs, isCondition: true }, watcher);
 }
 
-function runCommand(
+async function runCommand(
   context: RunContext,
   run: ScriptRun,
   script: Script,
   watcher: ScriptWatcher | undefined,
 ): Promise<CommandOutcome> {
-  const { platform, logger, self, isStopped, signersOf } = context;
+  const { platform, logger, survivors, self, isStopped, signersOf } = context;
   const { event, tags } = run;
   const signers = signersOf(run);
   if (signers !== undefined && run.watcher?.files?.()?.verifiedWith !== signers) {
-    return Promise.resolve(refuse(context, run, UNVERIFIED_TEXT));
+    return refuse(context, run, UNVERIFIED_TEXT);
   }
   const own = self();
   const node = tags === undefined ? own : { name: own.name, tags: new Map([...own.tags, ...tags]) };
-  return runScriptFor(event, script, node, platform, logger, isStopped, watcher);
+  let entry: ReturnType<SurvivingScripts["add"]>;
+  // Only deployments have a watcher.
+  const beforeRelease = run.watcher && ((pid: number) => (entry = survivors?.add(pid, run))?.saved);
+  const command = { ...script, beforeRelease };
+  const outcome = await runScriptFor(event, command, node, platform, logger, isStopped, watcher);
+  entry?.remove();
+  return outcome;
 }

@@ -9,6 +9,7 @@ import type { SavedEvent } from "./saved_records.ts";
 import { commandOf } from "./script_names.ts";
 import { releaseQuery, ScriptQueue, type ScriptRun, STOPPED_TEXT } from "./script_queue.ts";
 import { ScriptStats } from "./script_stats.ts";
+import type { SurvivingScripts } from "./surviving_scripts.ts";
 
 /**
  * Memory limit for queued runs, across all scripts. When it is exceeded, the longest queue drops its oldest run. The
@@ -27,6 +28,7 @@ export interface QueueParts {
   /** Undefined without a snapshot. */
   readonly saved: SavedEvents | undefined;
   readonly dropped: DroppedRuns;
+  readonly survivors: SurvivingScripts | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Returns the member that owns an event log, or "" if it is unknown. */
@@ -77,9 +79,12 @@ export class RunQueues {
   }
 
   reports(): HandlerReport[] {
+    const { list, survivors } = this.#parts;
+    for (const { script } of list.all) if (survivors?.startOf(script)) this.statsOf(script);
     return Array.from(this.#stats, ([script, stats]) => {
       const queue = this.byScript.get(script);
-      return stats.report(this.nameOf(script), queue?.waiting.length ?? 0, queue?.oldestStart);
+      const oldest = survivors?.startOf(script) ?? queue?.oldestStart;
+      return stats.report(this.nameOf(script), queue?.waiting.length ?? 0, oldest);
     });
   }
 

@@ -11,7 +11,7 @@ import { isSerial, nextSerialQueue, releaseQuery, type ScriptQueue, type ScriptR
 /** How long a running script delays the recreation of deleted state files. */
 const PURGE_MS = 600_000;
 
-export interface SchedulerParts extends Pick<QueueParts, "list" | "saved" | "dropped"> {
+export interface SchedulerParts extends Pick<QueueParts, "list" | "saved" | "dropped" | "survivors"> {
   readonly queues: RunQueues;
   readonly once: OnceRuns;
   readonly cluster: ClusterView;
@@ -42,6 +42,7 @@ export class RunScheduler {
     this.context = {
       platform: parts.platform,
       logger: parts.runLines,
+      survivors: parts.survivors,
       self: () => parts.cluster.localMember(),
       isStopped: () => this.#isStopped,
       onSpawned: (run) => void this.#spawned.add(run),
@@ -93,7 +94,8 @@ export class RunScheduler {
     while (!this.#isClosed && queue.canStart) {
       if (isSerial(queue.waiting[0]!)) return this.#startNextSerial();
       const { gate, watcher } = queue.waiting[0]!;
-      const admission = gate?.isOpen === false ? "wait" : watcher?.admit() ?? "start";
+      const mustWait = gate?.isOpen === false || this.#isBehindSurvivor(queue.waiting[0]!);
+      const admission = mustWait ? "wait" : watcher?.admit() ?? "start";
       if (admission === "wait") return;
       const run = queue.take();
       const start = { run, undo: () => {} };
@@ -137,6 +139,12 @@ export class RunScheduler {
       for (const run of queue.takeAll()) if (run.saved === undefined) queues.drop(run, "ended");
     }
     dropped.flushLog();
+  }
+
+  #isBehindSurvivor({ event, handler, watcher, isDeployment }: ScriptRun): boolean {
+    const { survivors, list } = this.#parts;
+    return watcher !== undefined && event.type === "user" &&
+      survivors?.blocks(event.name, handler, list.all, !isDeployment) === true;
   }
 
   #startNextSerial(): void {

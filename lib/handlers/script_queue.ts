@@ -48,8 +48,6 @@ export interface RunWatcher {
   env(): Readonly<Record<string, string>>;
   /** Called after `admit` returns `start`. Returns undefined if the handler takes no files. */
   files?(): HandlerFiles | undefined;
-  /** Called with the process ID of each command of the run. */
-  onStart?(pid: number): void;
   /** @param chunk is valid only during the call. */
   onOutput(chunk: Uint8Array): void;
   /** Also called if the run is dropped. */

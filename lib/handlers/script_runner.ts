@@ -32,11 +32,13 @@ export interface Script extends Pick<EventHandler, "script" | "timeoutMs" | "res
   readonly isPreparation?: boolean;
   /** Called once the script's shell exists. From then on, the script runs unless the agent is killed. */
   readonly onSpawned?: (() => void) | undefined;
+  /** Receives the shell's process ID. The script starts when the result has resolved. */
+  readonly beforeRelease?: ((pid: number) => Promise<unknown> | undefined) | undefined;
   /** Called once the script is sure to run, even if the agent is killed. */
   readonly onReleased?: (() => void) | undefined;
 }
 
-export type ScriptWatcher = Partial<Pick<RunWatcher, "signal" | "env" | "onStart" | "onOutput">>;
+export type ScriptWatcher = Partial<Pick<RunWatcher, "signal" | "env" | "onOutput">>;
 
 type Log = (level: LogLevel, text: string, lines?: string) => void;
 
@@ -79,7 +81,7 @@ const QUIET_MS = 1_000;
  */
 export async function runScriptFor(
   event: SerfEvent,
-  { script, timeoutMs, restarts, isCondition = false, isPreparation = false, onSpawned, onReleased }: Script,
+  { script, timeoutMs, restarts, isCondition = false, isPreparation = false, ...callbacks }: Script,
   self: TaggedNode,
   platform: ScriptPlatform,
   logger: Logger,
@@ -115,11 +117,9 @@ export async function runScriptFor(
         watcher.onOutput?.(chunk);
       },
       abort: abort.signal,
-      onStart: (pid) => {
-        onSpawned?.();
-        watcher.onStart?.(pid);
-      },
-      onReleased: () => onReleased?.(),
+      onStart: () => callbacks.onSpawned?.(),
+      beforeRelease: callbacks.beforeRelease,
+      onReleased: () => callbacks.onReleased?.(),
       // A handler's own command stays visible, as with HashiCorp's agent.
       isUnlisted: isCondition || isPreparation,
     });

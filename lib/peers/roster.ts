@@ -5,7 +5,7 @@ import type { MemberRecord } from "../serf/members/member_table.ts";
 import type { Serf } from "../serf/serf.ts";
 
 /** The member list. */
-export type Roster = Pick<Serf, "state" | "member" | "members" | "localMember">;
+export type Roster = Pick<Serf, "state" | "member" | "members" | "localMember" | "missing">;
 
 /** True if the member is alive and supports these requests. */
 export function isCallable(member: MemberRecord): boolean {

@@ -10,7 +10,7 @@ import { FaultHook } from "./faults.ts";
 import { readOpenFiles, systemMonotonicUs, trimHeap } from "./process/c_library.ts";
 import { keepExitStatuses } from "./process/ignored_signals.ts";
 import type { Platform } from "./platform.ts";
-import { isScriptRunning } from "./process/running_script.ts";
+import { findScript, killScript } from "./process/running_script.ts";
 
 /**
  * Builds the platform. Modules that most commands do not need are loaded at their first use, so that these commands
@@ -46,7 +46,8 @@ export function createPlatform(): Platform {
     listenUnix: async (path, mode) => (await import("./net/unix_stream.ts")).listenUnix(path, mode),
     runScript: async (script, options) =>
       (await import("./process/deno_process.ts")).runScript(script, options),
-    isScriptRunning,
+    findScript,
+    killScript,
     openDatagrams: async (hosts, port) =>
       (await import("./net/datagram_sender.ts")).openDatagrams(hosts, port),
     openUnixDatagrams: async (path) => (await import("./net/datagram_sender.ts")).openUnixDatagrams(path),

@@ -182,10 +182,19 @@ export interface ScriptOptions {
   readonly abort?: AbortSignal;
   /** Called with the process ID of the shell, as soon as it has started. */
   onStart?(pid: number): void;
+  /** Called after `onStart`. The shell doesn't run the script until the result has resolved. No effect on Windows. */
+  readonly beforeRelease?: ((pid: number) => Promise<unknown> | undefined) | undefined;
   /** Called once the script is sure to run. Until then, it doesn't start if this process is killed. */
   onReleased?(): void;
   /** True to keep the script out of every command line, where `pgrep -f` would find it. No effect on Windows. */
   readonly isUnlisted?: boolean;
+}
+
+export interface RunningScript {
+  /** Differs between two processes that have had the same ID, even across a reboot. */
+  readonly identity: string;
+  /** True if this process is in the script's process group. */
+  readonly hasStartedAgent: boolean;
 }
 
 export interface ScriptResult {
@@ -368,10 +377,12 @@ export interface Platform {
    */
   runScript(script: string, options: ScriptOptions): Promise<ScriptResult>;
   /**
-   * True if the shell with this ID from {@linkcode ScriptOptions.onStart} has not exited. Any agent may have started
-   * it.
+   * Looks for a shell by its ID from {@linkcode ScriptOptions.onStart}. Any agent may have started it.
+   * @returns undefined if it has exited.
    */
-  isScriptRunning?(pid: number): boolean;
+  findScript?(pid: number): RunningScript | undefined;
+  /** Kills a script from {@linkcode findScript} like {@linkcode ScriptOptions.abort}, but never this process. */
+  killScript?(pid: number): Promise<void>;
   /**
    * Opens a socket that sends to a UDP port.
    * @param hosts IP literals, at least one. Each datagram reaches at most one of them: the first, or on Linux the next one

@@ -291,6 +291,10 @@ export const REPORT = objectOf({
     JOIN_FAULT,
     "The last join, if it contacted no member and no member has joined this agent since.",
   ),
+  unlistedPartners: described(
+    listOf(TEXT),
+    "The hosts of this agent's services that it knew before it restarted, and has not heard of since.",
+  ),
   rejoinFault: described(
     REJOIN_FAULT,
     "The members in its snapshot that the agent cannot reach. Present only while it is alone and still trying.",
@@ -345,6 +349,7 @@ export const REPORT = objectOf({
   "lastReload",
   "reloadFailedAtMs",
   "joinFault",
+  "unlistedPartners",
   "rejoinFault",
   "joined",
   "failedElsewhere",

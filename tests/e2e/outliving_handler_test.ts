@@ -50,3 +50,60 @@ testOurs(
         !await exists(path));
     }),
 );
+
+/** `v1` first runs `before`, and then waits for as long as the file `wait` exists. Every version ends up in `current`. */
+function withSlowHandler(ours, network: string, before: string, play) {
+  return withWebFarm(network, async (farm) => {
+    const { directory } = farm;
+    const command = `cd ${directory}; v=$(cat); if test $v = v1; then ${before}; touch began; ` +
+      `while test -e wait; do /bin/sleep 0.1; done; fi; echo $v >> current`;
+    const config = {
+      snapshot_path: `${directory}/snapshot`,
+      event_handlers: [{ command, events: ["user:deploy"] }],
+    };
+    await Deno.writeTextFile(`${directory}/wait`, "");
+    const read = (name: string) => Deno.readTextFile(`${directory}/${name}`).catch(() => undefined);
+    const first = await farm.agent(1, config);
+    const serf = (name: string, ...args: string[]) =>
+      runCommand(ours, [name, `-rpc-addr=${first.rpc}`, ...args]);
+    const rollout = serf("rollout", "deploy", "v1");
+    await eventually("the handler runs", PATIENCE_MS, async () => await read("began") !== undefined);
+    const untilWaiting = () =>
+      eventually(
+        "the rollout waits",
+        PATIENCE_MS,
+        async () =>
+          (await serf("deployed", "-format=json", "deploy")).stdout.includes("an earlier run has not ended"),
+      );
+    await play({ directory, first, rollout, serf, read, untilWaiting, start: () => farm.agent(1, config) });
+  });
+}
+
+testOurs(
+  "e2e: a rollout waits for a handler whose first command killed the agent",
+  (ours) =>
+    withSlowHandler(ours, "127.0.190", "kill -9 $PPID", async (site) => {
+      await site.rollout;
+      await site.start();
+      const second = site.serf("rollout", "deploy", "v2");
+      await site.untilWaiting();
+      await Deno.remove(`${site.directory}/wait`);
+      equal((await second).code, 0);
+      equal(await site.read("current"), "v1\nv2\n");
+    }),
+);
+
+testOurs(
+  "e2e: -stop -kill ends a handler that has outlived its agent",
+  (ours) =>
+    withSlowHandler(ours, "127.0.188", "true", async (site) => {
+      await site.first.signal("SIGTERM");
+      await site.rollout;
+      await site.start();
+      const second = site.serf("rollout", "deploy", "v2");
+      await site.untilWaiting();
+      equal((await site.serf("rollout", "-stop", "-kill", "deploy")).code, 0);
+      equal((await second).code, 0);
+      equal(await site.read("current"), "v2\n");
+    }),
+);

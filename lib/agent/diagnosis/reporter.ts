@@ -262,6 +262,7 @@ export class Reporter {
     const slowWrites = this.#sources.slowWrites?.() ?? [];
     const losses = this.#sources.losses?.() ?? [];
     const rejoinFault = this.rejoinFault();
+    const unlistedPartners = serf.missing?.partners().map(({ name }) => name) ?? [];
     const storms = [history.events, history.queries].flatMap((traffic) =>
       traffic.storm((log) => serf.events.senderOf(log)) ?? []
     );
@@ -307,6 +308,7 @@ export class Reporter {
       ...this.#sources.host?.(),
       ...(this.#reloadFailedMs !== undefined && { reloadFailedAtMs: wallMsAt(clock, this.#reloadFailedMs) }),
       ...(this.#joinFault !== undefined && { joinFault: dated(this.#joinFault) }),
+      ...(unlistedPartners.length > 0 && { unlistedPartners }),
       ...(rejoinFault !== undefined && { rejoinFault }),
       ...(this.#joined !== undefined && { joined: dated(this.#joined) }),
       members,

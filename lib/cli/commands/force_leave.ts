@@ -44,6 +44,7 @@ export default defineCommand({
 async function isMissing(client: RpcClient, name: string): Promise<boolean> {
   // HashiCorp's agent would close the connection when asked for a report.
   if (isHashicorp(await client.stats())) return false;
-  const { rejoinFault, failedElsewhere = [] } = await client.report();
-  return rejoinFault?.members.includes(name) || failedElsewhere.some((member) => member.name === name);
+  const { rejoinFault, failedElsewhere = [], unlistedPartners = [] } = await client.report();
+  return [...rejoinFault?.members ?? [], ...unlistedPartners].includes(name) ||
+    failedElsewhere.some((member) => member.name === name);
 }

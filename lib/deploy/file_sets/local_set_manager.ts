@@ -17,6 +17,7 @@ import type { FileSet } from "../../transfer/file_set.ts";
 import type { FileSets, KeptSets } from "../../transfer/file_sets.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { AwaitedReport } from "../../report/deployments.ts";
+import type { SurvivingScripts } from "../../handlers/surviving_scripts.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { type RetainedEntry, versionIn } from "../../retained/entry.ts";
@@ -35,7 +36,6 @@ import type { RetainedValues } from "../../retained/retained_values.ts";
 import { CatchUpPrefetcher } from "./catch_up_prefetcher.ts";
 import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { type Base, CommandUpload } from "./command_upload.ts";
-import { CopyUsers } from "./copy_users.ts";
 import { isEmptySet, unlessEmpty } from "./empty_set.ts";
 import { FileClaims } from "./file_claims.ts";
 import { FileDistribution } from "./file_distribution.ts";
@@ -58,7 +58,7 @@ export interface LocalSetManagerOptions {
   readonly cluster: Cluster;
   readonly support: FileSupport;
   readonly serf: Serf;
-
+  readonly survivors: SurvivingScripts;
   readonly extras: ExtraFile;
   readonly records: Records;
   readonly retained: RetainedValues;
@@ -73,7 +73,6 @@ export interface LocalSetManagerOptions {
 
 export class LocalSetManager {
   readonly search: SetSearch;
-  readonly copyUsers: CopyUsers;
   readonly secrets: LocalSecrets;
   readonly #options: LocalSetManagerOptions;
   readonly #claims: FileClaims;
@@ -91,10 +90,9 @@ export class LocalSetManager {
     const { clock, calls } = cluster;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
     const open = (kept: () => KeptSets) =>
-      openSets(support, { ...options, log: this.secrets.log, users: this.copyUsers }, findHolders, kept);
+      openSets(support, { ...options, log: this.secrets.log }, findHolders, kept);
     this.#options = options;
     this.search = new SetSearch(cluster);
-    this.copyUsers = new CopyUsers(support.platform, extras);
     this.#valueSets = new ValueSets(extras, (name) => options.retained.table.valueOf(name)?.revision);
     this.secrets = new LocalSecrets({
       ...options,
@@ -303,7 +301,6 @@ export class LocalSetManager {
 
   close(): void {
     this.#claims.close();
-    this.copyUsers.close();
     this.#retention.close();
     this.#offers.close();
     for (const awaited of this.#awaited.values()) awaited.stop();

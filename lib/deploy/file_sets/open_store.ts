@@ -1,6 +1,7 @@
 /** Opens the file store (lib/transfer) and connects it to the agent's I/O interfaces and member list. */
 import type { MetricsSink } from "../../base/metrics.ts";
 import type { Logger } from "../../base/ports.ts";
+import type { SurvivingScripts } from "../../handlers/surviving_scripts.ts";
 import { isCallable } from "../../peers/roster.ts";
 import type { FileSet } from "../../transfer/file_set.ts";
 import type { FileSets, KeptSets } from "../../transfer/file_sets.ts";
@@ -9,14 +10,11 @@ import type { GossipTransport, Platform } from "../../platform/platform.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { Records } from "../records/records.ts";
 import type { SendLog } from "../secrets/send_log.ts";
-import type { CopyUsers, UsersPlatform } from "./copy_users.ts";
 import { backupOfSets, restoreSets } from "./run_sets_backup.ts";
 
 /** The dependencies and settings that the agent provides for file transfers. */
 export interface FileSupport {
-  readonly platform:
-    & UsersPlatform
-    & Pick<Platform, "random" | "filePorts" | "files" | "removeAbandonedFiles">;
+  readonly platform: Pick<Platform, "clock" | "random" | "filePorts" | "files" | "removeAbandonedFiles">;
   readonly transport: GossipTransport;
   readonly port: SharedPort;
   readonly metrics: MetricsSink;
@@ -35,7 +33,7 @@ interface StoreOwner {
   readonly logger: Logger;
   readonly records: Records;
   readonly log: SendLog;
-  readonly users: CopyUsers;
+  readonly survivors: SurvivingScripts;
 }
 
 /**
@@ -44,7 +42,7 @@ interface StoreOwner {
  */
 export async function openSets(
   support: FileSupport,
-  { serf, logger, records, log, users }: StoreOwner,
+  { serf, logger, records, log, survivors }: StoreOwner,
   findHolders: (set: FileSet) => Promise<readonly string[]>,
   kept: () => KeptSets,
 ): Promise<FileSets> {
@@ -76,6 +74,6 @@ export async function openSets(
     self,
     addressOf,
     marker: () => backupOfSets(records, log),
-    untilUnused: (copy) => users.untilUnused(copy),
+    untilUnused: (copy) => survivors.untilUnused(copy),
   }, kept());
 }

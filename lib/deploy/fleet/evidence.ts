@@ -78,6 +78,8 @@ export interface ServiceEvidence {
    */
   readonly mostHealthy: number;
   readonly mostOffering: number;
+  /** The same, counting only the selected hosts. Present if `-tag` alone has selected them. */
+  readonly selection?: ServiceEvidence;
 }
 
 export interface FleetEvidence {

@@ -2,6 +2,7 @@
  * Tracks the state of each member during a rollout, based on gossip and on the member's latest reply. This module only
  * collects information, and makes no decisions.
  */
+import type { Of } from "../../base/schema.ts";
 import { type ServiceCopy, tagsOf } from "../../base/service_copy.ts";
 import { hasLeft } from "../../peers/roster.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
@@ -10,6 +11,7 @@ import type { Tags } from "../../checks/check_spec.ts";
 import { encodeLease, type Lease } from "../leases/lease.ts";
 import type { LeaseChannel } from "../leases/rollout_lease.ts";
 import { isAtWork } from "../model/phases.ts";
+import type { Settings } from "../model/request.ts";
 import { absentHosts } from "../peers/absent_hosts.ts";
 import { type HostFacts, NO_STAMP, PLAN } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
@@ -29,7 +31,8 @@ type Peaks = Pick<ServiceEvidence, "mostHealthy" | "mostOffering"> & {
   readonly wereAbsent: ReadonlySet<string>;
 };
 
-type RolloutSubject = { readonly name: string; readonly version: string; readonly files?: string };
+type RolloutSubject = Pick<Of<typeof PLAN.request>, "name" | "version" | "files" | "filtered">;
+type Filters = Partial<Pick<Settings, "filterTags" | "filterNodes">>;
 
 /** The result of applying a rollout's filters to the member list. */
 export interface SelectedMembers {
@@ -51,6 +54,8 @@ export class Fleet implements LeaseChannel {
   readonly facts = new Map<string, HostFacts>();
   /** The result of the last {@linkcode findMembers}. */
   members: SelectedMembers = { all: [], selected: [], targets: [], outside: [], warnings: [] };
+  /** Includes {@linkcode unlisted} hosts, and those of earlier plans, because a run can change its host's tags. */
+  readonly everSelected = new Set<string>();
   /** The result of the last {@linkcode askSecrets}. Undefined if no target takes files. */
   inquiry: Inquiry | undefined = undefined;
   /** The targets whose last run had other secrets than the rollout gives them. */
@@ -66,10 +71,14 @@ export class Fleet implements LeaseChannel {
   readonly #silent = new Set<string>();
   readonly #decoded = new WeakMap<MemberRecord, Gossip>();
   readonly #peaks = new Map<string, Peaks>();
+  readonly #selectedPeaks = new Map<string, Peaks>();
+  readonly #isByTag: boolean;
 
-  constructor(cluster: Cluster, { name, version, files }: RolloutSubject) {
+  constructor(cluster: Cluster, { name, version, files, filterTags, filterNodes }: RolloutSubject & Filters) {
+    const filtered = Object.keys(filterTags ?? {});
+    this.#isByTag = filtered.length > 0 && !filterNodes?.length;
     this.#cluster = cluster;
-    this.#request = { name, version, ...files && { files } };
+    this.#request = { name, version, ...files && { files }, ...filtered.length > 0 && { filtered } };
   }
 
   /** Replies that are already stored still refer to the previous file set. */
@@ -185,48 +194,57 @@ export class Fleet implements LeaseChannel {
     const members = this.#cluster.roster.members().map(({ name }) => name).filter((name) =>
       this.#gossipOf(name) !== GONE
     );
+    const selected = (names: string[]) => names.filter((name) => this.everSelected.has(name));
     const services = new Set(targets.flatMap(({ checks, drains }) => [...checks, ...drains]));
     return new Map(Array.from(services, (service) => {
-      const serving = new Set(members.filter((member) => this.#isSeen(member, service)));
-      const failed = new Set(
-        members.filter((member) => this.#hasFailed(member, byName.get(member), service)),
-      );
-      const absent = this.#absentHosts(service);
-      const before = this.#peaks.get(service);
-      const healthy = members.filter((member) => {
-        const phase = byName.get(member)?.phase ?? "pending";
-        if (failed.has(member)) return true;
-        return serving.has(member)
-          ? !isAtWork(phase)
-          : phase === "pending" && this.#isReturning(member, service);
-      });
-      const offering = members.filter((member) =>
-        serving.has(member) || failed.has(member) || this.#offers(member, service)
-      );
-      const hosts = new Set(offering.filter((member) => !this.#isDrained(member, service)));
-      const peaks = {
-        mostHealthy: Math.max(healthy.length, before?.mostHealthy ?? 0),
-        mostOffering: Math.max(offering.length, before?.mostOffering ?? 0),
-      };
-      this.#peaks.set(service, { ...peaks, wereAbsent: new Set([...before?.wereAbsent ?? [], ...absent]) });
-      const selectedAbsent = absent.filter((member) => this.#maySelect(member)).length;
-      const booting = [...before?.wereAbsent ?? []].filter((member) =>
-        hosts.has(member) && !healthy.includes(member)
-      ).length;
-      return [service, { serving, hosts, absent, selectedAbsent, booting, ...peaks }];
+      const told = this.unlisted.filter((each) => each.service === service).map(({ member }) => member);
+      const absent = [...new Set([...absentHosts(this.#cluster, service).map(({ name }) => name), ...told])]
+        .sort();
+      const selection = this.#isByTag &&
+        this.#service(service, byName, selected(members), selected(absent), this.#selectedPeaks);
+      return [service, {
+        ...this.#service(service, byName, members, absent, this.#peaks),
+        ...selection && { selection },
+      }];
     }));
   }
 
-  /** The leader's own list decides about the members that it has. */
-  #absentHosts(service: string): string[] {
-    const told = this.facts.values().flatMap(({ absent = [] }) => absent)
-      .filter((each) => each.service === service && this.#cluster.roster.member(each.member) === undefined);
-    return [...new Set([...absentHosts(this.#cluster, service), ...told.map(({ member }) => member)])].sort();
+  /** The hosts that the targets report as down. The leader's own list decides about the members that it has. */
+  get unlisted(): NonNullable<HostFacts["absent"]> {
+    return [...this.facts.values()].flatMap(({ absent = [] }) => absent)
+      .filter(({ member }) => this.#cluster.roster.member(member) === undefined);
   }
 
-  #maySelect(name: string): boolean {
-    const isNamed = (member: MemberRecord) => member.name === name;
-    return this.members.selected.some(isNamed) || !this.members.all.some(isNamed);
+  #service(
+    service: string,
+    targets: ReadonlyMap<string, Target>,
+    members: readonly string[],
+    absent: readonly string[],
+    allPeaks: Map<string, Peaks>,
+  ): ServiceEvidence {
+    const serving = new Set(members.filter((member) => this.#isSeen(member, service)));
+    const failed = new Set(members.filter((member) => this.#hasFailed(member, targets.get(member), service)));
+    const before = allPeaks.get(service);
+    const healthy = members.filter((member) => {
+      const phase = targets.get(member)?.phase ?? "pending";
+      if (failed.has(member)) return true;
+      return serving.has(member)
+        ? !isAtWork(phase)
+        : phase === "pending" && this.#isReturning(member, service);
+    });
+    const offering = members.filter((member) =>
+      serving.has(member) || failed.has(member) || this.#offers(member, service)
+    );
+    const hosts = new Set(offering.filter((member) => !this.#isDrained(member, service)));
+    const peaks = {
+      mostHealthy: Math.max(healthy.length, before?.mostHealthy ?? 0),
+      mostOffering: Math.max(offering.length, before?.mostOffering ?? 0),
+    };
+    allPeaks.set(service, { ...peaks, wereAbsent: new Set([...before?.wereAbsent ?? [], ...absent]) });
+    const selectedAbsent = absent.filter((member) => this.everSelected.has(member)).length;
+    const booting =
+      [...before?.wereAbsent ?? []].filter((member) => hosts.has(member) && !healthy.includes(member)).length;
+    return { serving, hosts, absent, selectedAbsent, booting, ...peaks };
   }
 
   /** True if the member's last run failed and involved this service. */
@@ -270,8 +288,8 @@ export class Fleet implements LeaseChannel {
   }
 
   /**
-   * True if a live member must be asked again, because it did not answer, a deployment is running on it, its partner
-   * is down, or gossip contradicts its reply.
+   * True if a live member must be asked again, because it did not answer, a deployment is running on it, only it
+   * knows of a host that is down, or gossip contradicts its reply.
    */
   #isDoubtful(member: string): boolean {
     const facts = this.facts.get(member);
@@ -282,7 +300,7 @@ export class Fleet implements LeaseChannel {
     const seemsFailing = copies.some(({ service, state }) => state === "failing" && checks.includes(service));
     const lacksTag = !facts.isFailing && checks.some((service) => !tags.has(service));
     return facts.isFailing !== seemsFailing || lacksTag || facts.held.length + facts.busy.length > 0 ||
-      facts.absent !== undefined ||
+      facts.absent?.some((each) => this.#cluster.roster.member(each.member) === undefined) ||
       facts.drained.some((service) => !tags.has(service));
   }
 

@@ -63,6 +63,14 @@ export async function findMembers(
   const ahead = memberWithNewerValue(fleet, retained.table.get(settings.name));
   if (ahead !== undefined) await retained.pullFrom(ahead);
   const selected = await select();
+  // Without its tags, a host that is down may be a selected one.
+  const unlisted = fleet.unlisted.filter(({ member }) => wanted.size === 0 || wanted.has(member))
+    .map(({ member, tags }) => ({ name: member, tags: new Map(Object.entries(tags ?? {})), isSure: !tags }));
+  const down = [
+    ...await selectByTags(unlisted, filterTags, clock),
+    ...unlisted.filter(({ isSure }) => isSure),
+  ];
+  for (const { name } of [...selected, ...down]) fleet.everSelected.add(name);
   const isTarget = ({ name }: MemberRecord) => fleet.facts.get(name)?.isTarget;
   const targets = [...selected].filter(isTarget);
   fleet.members = {

@@ -239,7 +239,9 @@ export class Deployer {
   #deploymentStateOf({ request: { name, trigger } }: Run): DeploymentState {
     const deployment = this.#state.deploymentStateOf(name);
     // Once a run is open, its handler's queue determines its order relative to other runs.
-    if (trigger !== "event") return { ...deployment, openRevisions: [], hasEvents: false };
+    if (trigger !== "event") {
+      return { ...deployment, openRevisions: [], hasEvents: false, hasSurvivor: false };
+    }
     return { ...deployment, knowsValues: deployment.knowsValues || isAlone(this.#host.cluster.roster) };
   }
 
@@ -325,8 +327,8 @@ export class Deployer {
 
   /** True while a rollout or a run of this event is under way, or a catch-up is due. */
   #isBusy(name: string): boolean {
-    const { openRevisions, hasEvents, value } = this.#state.deploymentStateOf(name);
-    return this.#host.leases.isRollingOut(name) || openRevisions.length > 0 || hasEvents ||
+    const { openRevisions, hasEvents, hasSurvivor, value } = this.#state.deploymentStateOf(name);
+    return this.#host.leases.isRollingOut(name) || openRevisions.length > 0 || hasEvents || hasSurvivor ||
       value !== undefined && this.#needsFiles(value);
   }
 

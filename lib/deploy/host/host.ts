@@ -12,6 +12,7 @@
  */
 import type { Clock, Logger } from "../../base/ports.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
+import type { SurvivingScripts } from "../../handlers/surviving_scripts.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { HostServices } from "../../checks/host_services.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
@@ -28,6 +29,7 @@ export interface Host {
   /** The leases that this member has granted. */
   readonly leases: GrantedLeases;
   readonly handlers: EventHandlers;
+  readonly survivors: SurvivingScripts;
   readonly services: HostServices;
   readonly records: Records;
   readonly history: HostHistory;

@@ -15,7 +15,7 @@ export class Preparation {
   constructor(
     handlers: EventHandlers,
     run: ScriptRun,
-    watcher: Pick<RunWatcher, "signal" | "env" | "files" | "onStart" | "onOutput">,
+    watcher: Pick<RunWatcher, "signal" | "env" | "files" | "onOutput">,
   ) {
     handlers.add({
       ...run,

@@ -65,6 +65,7 @@ export class Run {
   #preparation: Preparation | undefined = undefined;
   /** True if the run failed during preparation. The health checks then say nothing about the run's version. */
   hasKeptVersion = false;
+  isConditionQueued = false;
   #hasBegun = false;
   #isOlder = false;
   #isClosed = false;
@@ -141,9 +142,9 @@ export class Run {
     return this.#tasks.some(({ state }) => state !== "queued" && state !== "ended");
   }
 
-  /** True while a `prepare` command is queued behind an earlier run of its handler. */
+  /** True while an `only_if` or `prepare` command is waiting for an earlier run of its handler. */
   get isPreparationQueued(): boolean {
-    return this.#phase === "preparing" && this.#preparation?.isQueued === true;
+    return this.isConditionQueued || this.#phase === "preparing" && this.#preparation?.isQueued === true;
   }
 
   /** The environment variables added to all of the run's commands. Empty for a plain event. */
@@ -363,17 +364,13 @@ export class Run {
     this.#record.change(({ otherFailure: _, ...run }) => ({ ...run, ...otherFailure && { otherFailure } }));
   }
 
-  /** Provides a command's environment, and records which process is using the files. */
-  #withFiles(files: () => HandlerFiles | undefined): Pick<RunWatcher, "files" | "env" | "onStart"> {
+  /** Provides a command's environment and files. */
+  #withFiles(files: () => HandlerFiles | undefined): Pick<RunWatcher, "files" | "env"> {
     return {
       files,
       env: () => {
         const path = files()?.path;
         return { ...this.env, ...path !== undefined && { SERF_FILES: path } };
-      },
-      onStart: (pid) => {
-        const path = files()?.path;
-        if (path !== undefined) this.#host.files.copyUsers.add(path, pid);
       },
     };
   }

@@ -117,6 +117,13 @@ export class RunSteps {
   async #testConditions(handlers: readonly EventHandler[], tags: Tags): Promise<Failure | undefined> {
     const run = this.#run;
     for (const handler of handlers.filter(({ onlyIf }) => onlyIf !== undefined)) {
+      // An earlier run that is still going on could change the answer.
+      while (run.interruption === undefined && this.#host.handlers.isBusy(handler, run.request.name)) {
+        run.isConditionQueued = true;
+        await run.wait(CHECK_PAUSE_MS);
+      }
+      run.isConditionQueued = false;
+      if (run.interruption !== undefined) return run.interruption;
       const watcher = {
         signal: run.signal,
         env: () => run.env,

@@ -33,6 +33,8 @@ export interface DeploymentState {
   readonly openRevisions: readonly Revision[];
   /** True if a plain event with a `retained` handler is queued or running. */
   readonly hasEvents: boolean;
+  /** True if a `retained` handler has outlived an earlier agent process, and is still running. */
+  readonly hasSurvivor: boolean;
   /** True if the host has ever served one of the services that the `retained` handlers drain. */
   readonly hasServed: boolean;
   /** The first unused Lamport time. */
@@ -89,13 +91,13 @@ function forCatchUp(
   position: Position | undefined,
   deployment: DeploymentState,
 ): Verdict {
-  const { value, openRevisions, hasEvents, wallMs } = deployment;
+  const { value, openRevisions, hasEvents, hasSurvivor, wallMs } = deployment;
   if (!isSameRevision(value?.revision, request.revision)) return NEEDLESS;
   const failed = request.hasBegun ? undefined : failedAttempt(deployment);
   const ordered = byOrder({ ...request, ...failed && { hasBegun: true } }, position?.revision);
   if (ordered !== RUN) return ordered;
   if (failed !== undefined && !isRepeated(failed, deployment)) return NEEDLESS;
-  if (openRevisions.length > 0 || hasEvents) return WAIT;
+  if (openRevisions.length > 0 || hasEvents || hasSurvivor) return WAIT;
   if (failed === undefined) return RUN;
   const ageMs = wallMs - failed.changedAtMs;
   const forMs = pauseAfter(failed) - ageMs;

@@ -11,7 +11,14 @@ import { drainClaim, REBOOT_CLAIM } from "../leases/lease.ts";
 import { isAtWork, isOpen } from "../model/phases.ts";
 import type { SkippedHost } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";
-import type { FleetEvidence, HostEvidence, Observation, RolloutEvidence, Target } from "../fleet/evidence.ts";
+import type {
+  FleetEvidence,
+  HostEvidence,
+  Observation,
+  RolloutEvidence,
+  ServiceEvidence,
+  Target,
+} from "../fleet/evidence.ts";
 
 /**
  * The leader waits at least this long to learn a host's health, even if `-wait` is shorter, because gossip and replies
@@ -26,6 +33,8 @@ export interface Shortage {
   readonly needed: number;
   /** The hosts that are down, if the service has a minimum only because of them. */
   readonly absent: readonly string[];
+  /** The hosts that are serving, but don't count because `-tag` has not selected them. */
+  readonly unselected: readonly string[];
   /** The leader's name, if it offers this service but is failing, and cannot be repaired first because it restarts. */
   readonly failingLeader: string | undefined;
 }
@@ -253,17 +262,30 @@ function interrupted({ drains, checks }: HostEvidence, { settings }: FleetEviden
  * A rollback restores service, so it ignores hosts that are down, and needs no `-batch` for a single target.
  */
 function minimumOf(service: string, { services, settings, batch, targets }: FleetEvidence): number {
-  const { mostHealthy, mostOffering, absent, selectedAbsent, booting } = services.get(service)!;
+  const evidence = services.get(service)!;
+  const { mostHealthy, mostOffering, selectedAbsent } = evidence;
   if (settings.minHealthy !== "") return amountOf(settings.minHealthy, mostOffering, Math.ceil);
   if (isRollback(settings)) return Number(mostHealthy >= 2 && batch < targets.length);
   const all = targets.length + selectedAbsent;
   const coversAll = settings.hasBatch && amountOf(settings.batch, all) >= all;
-  return Number(mostHealthy + absent.length + booting >= 2 && !coversAll);
+  return Number(hasSeveral(evidence) && !coversAll);
+}
+
+function hasSeveral({ mostHealthy, absent, booting }: ServiceEvidence): boolean {
+  return mostHealthy + absent.length + booting >= 2;
+}
+
+/** If `-tag` selects several hosts of a service, one of those must keep serving: staging is no spare for production. */
+function poolOf(service: string, { services, settings }: FleetEvidence): ServiceEvidence {
+  const { selection, ...all } = services.get(service)!;
+  return selection && hasSeveral(selection) && settings.minHealthy === "" && !isRollback(settings)
+    ? selection
+    : all;
 }
 
 /** The hosts that count towards each service's minimum. Hosts running an unproven version don't count. */
 function spareHosts(fleet: FleetEvidence, proven: ReadonlySet<string>): Map<string, Set<string>> {
-  const spare = new Map(Array.from(fleet.services, ([service, { serving }]) => [service, new Set(serving)]));
+  const spare = new Map(fleet.services.keys().map((each) => [each, new Set(poolOf(each, fleet).serving)]));
   for (const target of fleet.targets) {
     const isOut = isAtWork(target.phase) || target.phase === "unknown";
     const unproven = target.phase === "observing"
@@ -280,10 +302,11 @@ function shortageOf(host: string, service: string, fleet: FleetEvidence): Shorta
   const leader = fleet.targets.find(({ endsLeader, phase }) => endsLeader && phase === "pending");
   const isCause = leader !== undefined && leader.failure !== "" && leader.checks.includes(service) &&
     !leader.serves.includes(service);
-  const { mostHealthy, absent } = fleet.services.get(service)!;
+  const { mostHealthy, absent, serving } = poolOf(service, fleet);
   return {
     host,
     service,
+    unselected: [...fleet.services.get(service)!.serving].filter((name) => !serving.has(name)),
     absent: mostHealthy < 2 && fleet.settings.minHealthy === "" ? absent : [],
     needed: minimumOf(service, fleet),
     failingLeader: isCause ? leader.name : undefined,
@@ -291,11 +314,11 @@ function shortageOf(host: string, service: string, fleet: FleetEvidence): Shorta
 }
 
 /** True if all of the service's other hosts failed in this rollout, so there is no point in waiting for them. */
-function isLasting({ host, service }: Shortage, { services, targets }: FleetEvidence): boolean {
+function isLasting({ host, service }: Shortage, fleet: FleetEvidence): boolean {
   const down = new Set(
-    targets.filter((each) => each.isLeftFailing && each.failure !== "").map(({ name }) => name),
+    fleet.targets.filter((each) => each.isLeftFailing && each.failure !== "").map(({ name }) => name),
   );
-  const others = [...services.get(service)!.hosts].filter((name) => name !== host);
+  const others = [...poolOf(service, fleet).hosts].filter((name) => name !== host);
   return others.length > 0 && others.every((name) => down.has(name));
 }
 

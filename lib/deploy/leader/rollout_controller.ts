@@ -267,9 +267,10 @@ export class RolloutController {
   /** A host that returns while the rollout waits for it needs the version too, but the plan lists it as down. */
   #withReturnedHosts(step: LeaderStep): LeaderStep {
     const { state: { plan, settings }, fleet } = this.#context;
-    // It may also have returned before the wait began.
+    const isNew = (member: string) => !fleet.members.all.some(({ name }) => name === member);
+    // It may also have returned before the wait began. Only a new plan can tell whether `-tag` selects a new host.
     const away = step.action === "wait" && step.shortage && !isRollback(settings)
-      ? [...plan.down, ...plan.left]
+      ? [...plan.down, ...plan.left, ...step.shortage.unselected.filter(isNew)]
       : [];
     const hasReturned = [...this.#awaited, ...away].some((member) =>
       this.#cluster.roster.member(member)?.status === MemberStatus.alive &&

@@ -14,8 +14,9 @@ const SPARE_HOST = 0;
 const SPARE_REMEDY = "-min-healthy=0 lets it go anyway";
 
 /** Explains why a rollout stops instead of waiting for a spare host. */
-export function lastHostText({ host, service }: Shortage): string {
-  return `${host} was not started, because all other hosts that serve ${service} have failed. Use -min-healthy=0 to deploy to it anyway`;
+export function lastHostText({ host, service, unselected }: Shortage): string {
+  const hosts = unselected.length > 0 ? "selected hosts" : "hosts";
+  return `${host} was not started, because all other ${hosts} that serve ${service} have failed. Use -min-healthy=0 to deploy to it anyway`;
 }
 
 /** The warning of a dry run. */
@@ -26,13 +27,16 @@ export function wouldWaitText(shortage: Shortage): string {
   }`;
 }
 
-function absentAdvice({ absent }: Shortage): string {
+function absentAdvice({ absent, unselected }: Shortage): string {
   const [first, ...others] = absent;
-  if (first === undefined) return "";
+  const scope = unselected.length > 0
+    ? `. Only the hosts that -tag selects count, not ${listNames(unselected)}`
+    : "";
+  if (first === undefined) return scope;
   const command = shellCommand("serf force-leave -prune", { name: first });
   return others.length === 0
-    ? `. ${first} is down. If it is gone for good, run \`${command}\``
-    : `. ${listNames(absent)} are down. If they are gone for good, remove each, as in \`${command}\``;
+    ? `${scope}. ${first} is down. If it is gone for good, run \`${command}\``
+    : `${scope}. ${listNames(absent)} are down. If they are gone for good, remove each, as in \`${command}\``;
 }
 
 /** The timeout restarts whenever the rollout starts waiting for something else, such as another holder's lease. */

@@ -59,7 +59,8 @@ export async function planRollback(
   const destinations = new Map([...routes.destinations, ...rerun]);
   const { retains, offered, warning } = retention;
   const targets = [...history.hosts.keys()];
-  const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
+  const isAtWork = (name: string) =>
+    lastRunOf(history.hosts.get(name)!)?.state === "running" || fleet.facts.get(name)!.hasSurvivor;
   const running = new Set([...destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
   const ofVersions = await changedFiles(leader, facts, routes);
@@ -77,7 +78,7 @@ export async function planRollback(
     ...undoesRotation && { isRotation: true, from: rotationOrigins(leader, settings) },
     retains,
     ...changed.length > 0 && { changedFiles: changed },
-    running: [...destinations.keys()].filter((name) => lastState(name) === "running"),
+    running: [...destinations.keys()].filter(isAtWork),
     ...running.size === 0 && { present: presentVersions(history) },
     ...advice && { advice },
     ...routes.stranded.length > 0 && { stranded: routes.stranded },

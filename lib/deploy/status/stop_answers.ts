@@ -48,7 +48,8 @@ export class StopAnswers {
     const runs = kill ? this.#state.runs.all.filter((run) => run.request.name === name && isMeant(run)) : [];
     for (const run of runs) run.kill(failureOf(`${FIXED_TEXTS.killed} ${requester}`, "killed"));
     this.#host.handlers.startAll();
-    return { ...stopped, hasKilled: runs.length > 0, away };
+    const hasSurvivor = kill && ticket.process === this.#process && this.#host.survivors.kill(name);
+    return { ...stopped, hasKilled: runs.length > 0 || hasSurvivor, away };
   }
 
   /**

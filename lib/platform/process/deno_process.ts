@@ -35,7 +35,7 @@ const UNLISTED = { variable: "SERF_SCRIPT", script: 'eval "unset SERF_SCRIPT; $S
  * @throws {Error} with Go's text, when the shell cannot be started: `fork/exec /bin/sh: no such file or directory`.
  */
 export async function runScript(script: string, options: ScriptOptions): Promise<ScriptResult> {
-  const delivery = deliveryOf(options.input);
+  const delivery = deliveryOf(options.input, undefined, options.beforeRelease !== undefined);
   try {
     return await run(script, options, delivery);
   } finally {
@@ -50,7 +50,8 @@ async function run(script: string, options: ScriptOptions, delivery: InputDelive
     ? start(UNLISTED.script, { ...env, [UNLISTED.variable]: script }, hasErrorPipe, delivery.prelude)
     : start(script, env, hasErrorPipe, delivery.prelude);
   options.onStart?.(child.pid);
-  const input = new ScriptInput(child.stdin, delivery.prepare());
+  const ready = Promise.all([delivery.prepare(), options.beforeRelease?.(child.pid)]);
+  const input = new ScriptInput(child.stdin, ready.then(([bytes]) => bytes));
   if (delivery.isGated) trackInput(input.written.then(options.onReleased));
   else options.onReleased?.();
   const output = new ScriptOutput(script, [

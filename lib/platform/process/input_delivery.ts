@@ -27,10 +27,17 @@ export interface InputDelivery {
   dispose(): void;
 }
 
-/** @param directories where a long input may be stored, in order of preference. */
-export function deliveryOf(input: Uint8Array, directories = inputDirectories): InputDelivery {
+/**
+ * @param directories where a long input may be stored, in order of preference.
+ * @param mustWait true if the script must wait for its input even if that is empty.
+ */
+export function deliveryOf(
+  input: Uint8Array,
+  directories = inputDirectories,
+  mustWait = false,
+): InputDelivery {
   // On Windows, a script ends with the agent.
-  if (input.length === 0 || Deno.build.os === "windows") return throughPipe("", input);
+  if (input.length === 0 && !mustWait || Deno.build.os === "windows") return throughPipe("", input);
   if (input.length < PIPE_BYTES_MIN) return throughPipe("read -r _ || exit; ", concatBytes([NEWLINE, input]));
   return throughFile(input, directories());
 }

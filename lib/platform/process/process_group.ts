@@ -12,32 +12,34 @@ const CHECK_MS = 50;
  * which has no process groups, ends the process and its children at once.
  *
  * @param leader the process ID of the group's first process.
+ * @param members lists the processes to signal, if some of the group must be spared.
  * @returns a promise that resolves when the group has ended, or has received SIGKILL.
  */
-export async function endProcessGroup(leader: number): Promise<void> {
+export async function endProcessGroup(leader: number, members = () => [-leader]): Promise<void> {
   if (Deno.build.os === "windows") return await endTree(leader);
-  if (!signalGroup(leader, "SIGTERM")) return;
+  const signalGroup = (signal: Deno.Signal | 0) => members().filter((each) => send(each, signal)).length > 0;
+  if (!signalGroup("SIGTERM")) return;
   // Poll frequently. Once the group has exited, the OS may reuse its ID for another group, which must not receive
   // SIGKILL.
   for (let waitedMs = 0; waitedMs < KILL_PAUSE_MS; waitedMs += CHECK_MS) {
     await pause(CHECK_MS);
-    if (!signalGroup(leader, 0)) return;
+    if (!signalGroup(0)) return;
   }
-  signalGroup(leader, "SIGKILL");
+  signalGroup("SIGKILL");
 }
 
 /**
- * Sends a signal to all processes of a group.
- * @param signal 0 sends no signal, and only checks whether the group exists.
- * @returns false if the group does not exist, or belongs to another user.
+ * Sends a signal to a process or, if `target` is negative, to all processes of a group.
+ * @param signal 0 sends no signal, and only checks whether the target exists.
+ * @returns false if the target does not exist, or belongs to another user.
  */
-function signalGroup(leader: number, signal: Deno.Signal | 0): boolean {
+function send(target: number, signal: Deno.Signal | 0): boolean {
   try {
-    Deno.kill(-leader, signal);
+    Deno.kill(target, signal);
     return true;
   } catch (error) {
     // Deno 2.4 rejects signal 0. `process` is only the fallback, because Deno 2.9 compiles dozens of modules for it.
-    return error instanceof TypeError && attempt(() => process.kill(-leader, signal)) === true;
+    return error instanceof TypeError && attempt(() => process.kill(target, signal)) === true;
   }
 }
 

@@ -8,7 +8,9 @@
 import type { Address } from "../../base/address.ts";
 import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
 import type { SerfEngine } from "../engine.ts";
+import { reconnectTimeoutMs } from "../members/reaper.ts";
 import type { Snapshot } from "./snapshot.ts";
+import type { Partner } from "./snapshot_lines.ts";
 
 /**
  * January 1, 2025. No version recorded failure times before this date, so a clock that shows an earlier one has not been
@@ -21,6 +23,7 @@ export class MissingMembers {
   readonly #snapshot: Snapshot;
   /** The wall clock minus the monotonic clock at startup. If the time is set later, no failure ages because of that. */
   #wallOffsetMs = 0;
+  #startWallMs = 0;
 
   constructor(engine: SerfEngine, snapshot: Snapshot) {
     this.#engine = engine;
@@ -33,21 +36,46 @@ export class MissingMembers {
    */
   start(): void {
     const { clock } = this.#engine;
-    const { failed, failedAtMs } = this.#snapshot.state;
-    this.#wallOffsetMs = clock.wallMs() - clock.nowMs();
+    const { failed, failedAtMs, partners } = this.#snapshot.state;
+    this.#startWallMs = clock.wallMs();
+    this.#wallOffsetMs = this.#startWallMs - clock.nowMs();
     const earliestMs = clock.wallMs() < CLOCK_SET_MS ? 0 : CLOCK_SET_MS;
     for (const name of failed.keys()) {
       if ((failedAtMs.get(name) ?? -1) < earliestMs) this.#snapshot.stampFailure(name);
     }
+    // A partner that was alive may have failed since. It counts as down from now until it is heard of.
+    for (const partner of partners.values()) {
+      const isDated = (partner.goneAtMs ?? -1) >= earliestMs;
+      const dated = isDated ? partner : { ...partner, goneAtMs: Math.floor(this.#startWallMs) };
+      const isOver = this.#engine.isFromImage || !this.#isAwaited(dated);
+      this.#snapshot.setPartner(isOver ? { ...partner, tags: {} } : dated);
+    }
+  }
+
+  /** The partners (partners.ts) that this node would list as failed if it had not restarted. */
+  partners(): { readonly name: string; readonly tags: ReadonlyMap<string, string> }[] {
+    return [...this.#snapshot.state.partners.values()]
+      .filter((partner) => this.#engine.table.get(partner.name) === undefined && this.#isAwaited(partner))
+      .map(({ name, tags }) => ({ name, tags: new Map(Object.entries(tags)) }));
+  }
+
+  /** A failure time in the future counts as the startup, so that an unset clock cannot make the wait endless. */
+  #isAwaited({ tags, goneAtMs = Infinity }: Partner): boolean {
+    const { clock, options } = this.#engine;
+    const timeoutMs = reconnectTimeoutMs({ tags: new Map(Object.entries(tags)) }, options);
+    return clock.nowMs() + this.#wallOffsetMs < Math.min(goneAtMs, this.#startWallMs) + timeoutMs;
   }
 
   /**
-   * How long a failed member is worth searching for while this node has no peers. The snapshot has no tags, so this is
+   * How long a failed member is worth searching for while this node has no peers. The search knows no tags, so this is
    * the longest timeout that any member can have.
    */
   get timeoutMs(): number {
-    const { reconnectTimeoutMs, reconnectTimeoutByTag } = this.#engine.options;
-    return Math.max(reconnectTimeoutMs, ...reconnectTimeoutByTag.map(({ timeoutMs }) => timeoutMs));
+    const { options } = this.#engine;
+    return Math.max(
+      options.reconnectTimeoutMs,
+      ...options.reconnectTimeoutByTag.map(({ timeoutMs }) => timeoutMs),
+    );
   }
 
   /** Lists the members that were alive before the failed ones. In each group, the newest entry comes first. */
@@ -73,7 +101,7 @@ export class MissingMembers {
     for (const [name, atMs] of this.#snapshot.state.failedAtMs) {
       if (atMs <= oldestMs && table.get(name) === undefined) names.push(name);
     }
-    for (const name of names) this.#snapshot.forget(name);
+    for (const name of names) this.#snapshot.forgetAddress(name);
     return names;
   }
 
@@ -83,7 +111,7 @@ export class MissingMembers {
    */
   forgetFailed(): string[] {
     const names = this.#unknownIn(this.#snapshot.state.failed).map(({ name }) => name);
-    for (const name of names) this.#snapshot.forget(name);
+    for (const name of names) this.#snapshot.forgetAddress(name);
     return names;
   }
 

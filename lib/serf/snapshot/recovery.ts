@@ -8,6 +8,7 @@ import type { SerfEngine } from "../engine.ts";
 import type { SerfEvent } from "../events.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { MissingMembers } from "./missing_members.ts";
+import { recordPartners } from "./partners.ts";
 import { type JoinMember, Rejoiner } from "./rejoiner.ts";
 import { Snapshot, type SnapshotFault } from "./snapshot.ts";
 
@@ -90,7 +91,9 @@ export class Recovery {
 
   /** Records a membership change in the snapshot. */
   onEvent(event: SerfEvent): void {
-    if (event.type !== "user" && event.type !== "query") this.#snapshot.onMemberEvent(event);
+    if (event.type === "user" || event.type === "query") return;
+    this.#snapshot.onMemberEvent(event);
+    recordPartners(this.#engine, this.#snapshot, event);
   }
 
   /** Removes a member that left while this node was down. */

@@ -26,8 +26,11 @@ import {
   isSnapshot,
   LEAVE_LINE,
   notAliveLine,
+  type Partner,
+  partnerLine,
   replaySnapshot,
   selfLine,
+  setPartner,
   type SnapshotState,
   unlist,
 } from "./snapshot_lines.ts";
@@ -179,7 +182,22 @@ export class Snapshot {
 
   /** Removes a member, if the snapshot lists it. */
   forget(name: string): void {
-    if (!this.#hasLeft && !this.#isStopped && unlist(this.#state, name)) this.#append(notAliveLine(name));
+    const wasPartner = this.#state.partners.has(name);
+    this.#unlist(name);
+    // The agent may be killed as soon as `force-leave` has returned.
+    if (wasPartner) this.#file.flush();
+  }
+
+  /** Like {@linkcode forget}, but a partner stays one. */
+  forgetAddress(name: string): void {
+    const partner = this.#state.partners.get(name);
+    this.#unlist(name);
+    if (partner !== undefined) this.setPartner(partner);
+  }
+
+  setPartner(partner: Partner): void {
+    if (this.#hasLeft || this.#isStopped || !isRecordable(partner.name)) return;
+    if (setPartner(this.#state, partner)) this.#append(partnerLine(partner));
   }
 
   /** Records that later runs should not search for a member that the snapshot lists as alive. */
@@ -233,6 +251,10 @@ export class Snapshot {
       this.#isHeldOpen = false;
       if (this.#isStopped) this.#file.close();
     };
+  }
+
+  #unlist(name: string): void {
+    if (!this.#hasLeft && !this.#isStopped && unlist(this.#state, name)) this.#append(notAliveLine(name));
   }
 
   #onClockTimer(): void {

@@ -9,6 +9,7 @@
  * # failed-at: NAME MS    when that member failed, in milliseconds since the Unix epoch
  * # self: NAME            follows the `alive` line of the node that wrote the file
  * # abandoned: NAME       the search for this `alive` member has ended (missing_members.ts)
+ * # partner: JSON         a member that hosts one of this node's services (partners.ts)
  * coordinate: ...         # ...               (ignored)
  * ```
  * Our additions are written as comments, so that HashiCorp's agents ignore them. Each applies
@@ -19,8 +20,14 @@
  */
 import { Address, parseIp } from "../../base/address.ts";
 import { splitHostPort } from "../../base/host_port.ts";
+import { parseJson } from "../../base/json.ts";
+import { mapOf, NUMBER, objectOf, type Of, readStored, TEXT } from "../../base/schema.ts";
 import { decodeText } from "../../wire/text.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
+
+/** `goneAtMs` is missing while the member is alive. An entry without tags removes the partner. */
+const PARTNER = objectOf({ name: TEXT, tags: mapOf(TEXT), goneAtMs: NUMBER }, ["goneAtMs"]);
+export type Partner = Of<typeof PARTNER>;
 
 /** The state that a snapshot records. */
 export interface SnapshotState {
@@ -34,6 +41,8 @@ export interface SnapshotState {
   readonly ownNames: Set<string>;
   /** The names in `alive` that are no longer searched for. */
   readonly abandoned: Set<string>;
+  /** By name. A failed partner stays here after the search has removed it from `failed`. */
+  readonly partners: Map<string, Partner>;
   /** The highest Lamport time seen in a join or leave message, or 0 if none. */
   clock: LamportTime;
   /** The highest Lamport time seen in a user event, or 0 if none. */
@@ -107,10 +116,23 @@ export function abandonedLine(name: string): string {
   return `# abandoned: ${name}\n`;
 }
 
+export function partnerLine(partner: Partner): string {
+  return `# partner: ${JSON.stringify(partner)}\n`;
+}
+
+/** Adds, changes or removes a partner. @returns false if that changes nothing. */
+export function setPartner({ partners }: Readonly<SnapshotState>, partner: Partner): boolean {
+  if (Object.keys(partner.tags).length === 0) return partners.delete(partner.name);
+  if (JSON.stringify(partners.get(partner.name)) === JSON.stringify(partner)) return false;
+  partners.set(partner.name, partner);
+  return true;
+}
+
 /** Removes a member from the state. @returns false if the member was not listed. */
 export function unlist(state: Readonly<SnapshotState>, name: string): boolean {
   for (const notes of [state.failedAtMs, state.ownNames, state.abandoned]) notes.delete(name);
-  return state.alive.delete(name) || state.failed.delete(name);
+  const wasPartner = state.partners.delete(name);
+  return state.alive.delete(name) || state.failed.delete(name) || wasPartner;
 }
 
 /** Formats a snapshot line for a Lamport clock. @param time the latest Lamport time that this node has seen. */
@@ -133,6 +155,7 @@ export function compactText(state: SnapshotState, hasLeft: boolean): string {
   for (const [name, atMs] of state.failedAtMs) lines.push(failedAtLine(name, atMs));
   for (const name of state.ownNames) lines.push(selfLine(name));
   for (const name of state.abandoned) lines.push(abandonedLine(name));
+  for (const partner of state.partners.values()) lines.push(partnerLine(partner));
   if (hasLeft) lines.push(LEAVE_LINE);
   return lines.join("");
 }
@@ -168,6 +191,7 @@ export function replaySnapshot(bytes: Uint8Array, options: ReplayOptions): Repla
     failedAtMs: new Map(),
     ownNames: new Set(),
     abandoned: new Set(),
+    partners: new Map(),
     clock: 0n,
     eventClock: 0n,
     queryClock: 0n,
@@ -224,6 +248,8 @@ function replayLine(line: string, state: SnapshotState, options: ReplayOptions):
     case "# abandoned":
       if (state.alive.has(value)) state.abandoned.add(value);
       return;
+    case "# partner":
+      return replayPartner(value, state);
     case "clock":
       state.clock = parseTime(value, "clock", options) ?? state.clock;
       return;
@@ -241,7 +267,10 @@ function replayLine(line: string, state: SnapshotState, options: ReplayOptions):
 function replayLeave(state: SnapshotState, options: ReplayOptions): void {
   options.onLeave();
   if (options.rejoinAfterLeave) return;
+  // Ctrl-C makes an agent leave, which doesn't bring its failed partners back.
+  const failed = [...state.partners.values()].filter(({ goneAtMs }) => goneAtMs !== undefined);
   for (const name of [...state.alive.keys(), ...state.failed.keys()]) unlist(state, name);
+  for (const partner of failed) setPartner(state, partner);
   state.clock = 0n;
   state.eventClock = 0n;
   state.queryClock = 0n;
@@ -263,6 +292,11 @@ function replayFailed(value: string, { alive, failed }: SnapshotState): void {
 function replayFailedAt(value: string, { failed, failedAtMs }: SnapshotState): void {
   const [, name, atMs] = /^(.*) (\d{1,15})$/s.exec(value) ?? [];
   if (name !== undefined && failed.has(name)) failedAtMs.set(name, Number(atMs));
+}
+
+function replayPartner(value: string, state: SnapshotState): void {
+  const partner = readStored(PARTNER, parseJson(value));
+  if (partner !== undefined) setPartner(state, partner);
 }
 
 function parseMember(text: string): { name: string; address: Address } | undefined {

@@ -133,7 +133,7 @@ export const snapshots: Target = {
       const addresses = new Map(alive.map(([name, address]) => [name, parsedAddress(address)]));
       const state = { alive: addresses, clock: clock!, eventClock: eventClock!, queryClock: queryClock! };
       const notes = { failed: new Map(), failedAtMs: new Map(), ownNames: new Set(), abandoned: new Set() };
-      return encodeText(compactText({ ...state, ...notes }, false));
+      return encodeText(compactText({ ...state, ...notes, partners: new Map() }, false));
     },
   }),
 };

@@ -5,24 +5,24 @@ import { FILE_HANDLER, planWith, startWithFiles } from "./file_fleet.ts";
 const PID = 4_321;
 
 /** Starts a rollout whose command hangs, and replaces the agent while it does. */
-async function outlive(command: string, meanwhile = (_host) => {}) {
+async function outlive(command: string, meanwhile = (_script) => {}) {
   const eventHandlers = [{ ...FILE_HANDLER, prepare: "build", retained: false }];
   const [fleet, leader, host] = await startWithFiles(1, ([host]) => host.configure({ eventHandlers }));
-  const script = { path: "", isRunning: true };
+  const script = { path: "", identity: "first" };
   const runScript = host.runScript.bind(host);
-  host.isScriptRunning = (pid) => pid === PID && script.isRunning;
+  host.findScript = (pid) => pid === PID && script.identity ? { identity: script.identity } : undefined;
   host.runScript = (text, options) => {
     if (text !== command) return runScript(text, options);
     script.path = options.env.SERF_FILES;
-    options.onStart?.(PID);
+    options.beforeRelease(PID);
     return new Promise(() => {});
   };
   (await planWith(fleet, leader, "v1", "A")).start();
   await fleet.reach(() => script.path !== "");
   await fleet.pass(100);
   const restart = async () => {
+    meanwhile(script);
     await host.restart("agent", 1_000, leader);
-    meanwhile(host);
     await fleet.pass(10_000);
   };
   await restart();
@@ -36,13 +36,13 @@ for (const command of ["deploy", "build"]) {
     deepEqual(files(), ["app"]);
     await restart();
     deepEqual(files(), ["app"]);
-    script.isRunning = false;
+    script.identity = undefined;
     await fleet.pass(2_000);
     deepEqual(files(), []);
   });
 }
 
-Deno.test("files: a handler's files are deleted after a reboot, even if another process has its PID", async () => {
-  const { files } = await outlive("deploy", (host) => host.bootedMs = host.clock.nowMs());
+Deno.test("files: a handler's files are deleted even if another process has got its PID", async () => {
+  const { files } = await outlive("deploy", (script) => script.identity = "second");
   deepEqual(files(), []);
 });

@@ -16,7 +16,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     serviceChecks.tags drains.target snapshot.path snapshot.error slowWrites.path
     failedWrites.path failedWrites.error nextStart.fault.text nextStart.toReload
     nextStart.toRestart nextStart.keys closedCopies.service closedCopies.address
-    rejoinFault.members rejoinFault.error
+    rejoinFault.members rejoinFault.error unlistedPartners
     joinFault.addresses joinFault.error joined.addresses members.name members.address
     members.seenFrom members.reason members.tags members.copies.service members.copies.value members.failedRuns
     members.version members.accusers.name members.tcpError checks.to checks.address

@@ -442,6 +442,10 @@ Deno.test("force-leave warns of an unknown name, unless the agent is searching f
   const rejoinFault = { members: ["lost"], count: 1, error: "" };
   for (
     const [version, name, warns] of [["deno2", "nobody", true], ["deno2", "lost", false], [
+      "deno2",
+      "partner",
+      false,
+    ], [
       "go1.19",
       "lost",
       true,
@@ -450,7 +454,11 @@ Deno.test("force-leave warns of an unknown name, unless the agent is searching f
     const answers = {
       members: { body: { Members: [member("x")] } },
       stats: { body: { runtime: { version } } },
-      report: { body: { Report: JSON.stringify({ ...repair(REPORT, {}), rejoinFault }) } },
+      report: {
+        body: {
+          Report: JSON.stringify({ ...repair(REPORT, {}), rejoinFault, unlistedPartners: ["partner"] }),
+        },
+      },
     };
     const { code, err } = await run(new FakeAgent(({ command }) => answers[command]), "force-leave", name);
     deepEqual([code, err], [0, warns ? `Warning: there is no member named '${name}'\n` : ""]);

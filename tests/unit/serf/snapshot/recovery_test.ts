@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
+import { encodeMeta } from "../../../../lib/serf/members/tags.ts";
 import { Recovery } from "../../../../lib/serf/snapshot/recovery.ts";
 import { SIM_EPOCH_MS, SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SimProcess } from "../../../../lib/sim/sim_process.ts";
@@ -138,4 +139,45 @@ Deno.test("A node stops rejoining when it leaves or stops", () => {
     world.runFor(5_000);
     equal(tried.length, 1, end);
   }
+});
+
+const partner = (name: string, goneAtMs?: number) =>
+  `# partner: ${JSON.stringify({ name, tags: { web: "80" }, goneAtMs })}\n`;
+const partnersOf = ({ recovery }) => recovery.missing.partners().map(({ name }) => name).join(" ");
+
+Deno.test("A partner expires after reconnect_timeout, counted from the startup unless its failure has a valid time", () => {
+  const content = partner("early", SIM_EPOCH_MS - 1_000) + partner("alive") + partner("unset", 5) +
+    partner("future", 2 * SIM_EPOCH_MS) + "# partner: {damaged\n";
+  const node = restart(content);
+  equal(partnersOf(node), "early alive unset future");
+  node.world.runFor(TIMEOUT_MS - 1);
+  equal(partnersOf(node), "alive unset future");
+  node.world.runFor(1);
+  equal(partnersOf(node), "");
+  equal(partnersOf(restart(node.saved(), { wallSkewMs: TIMEOUT_MS })), "future");
+});
+
+Deno.test("A partner outlasts the search for its address, but not a machine image or a 'not-alive' line", () => {
+  const node = restart(failed("x", 2) + partner("x", SIM_EPOCH_MS));
+  node.recovery.missing.abandon();
+  const saved = node.saved();
+  deepEqual([restart(saved).missing(), partnersOf(restart(saved))], ["", "x"]);
+  equal(partnersOf(restart(saved, { isFromImage: true })), "");
+  equal(partnersOf(restart(`${saved}not-alive: x\n`)), "");
+});
+
+Deno.test("The snapshot has at most 64 partners, prefers failed ones, and ignores hosts of other services", () => {
+  const { engine, recovery, saved } = restart("");
+  const report = (type, name: string, service = "web") => {
+    const meta = encodeMeta(new Map(), 4, [{ service, value: "80", state: "failing", weight: 100 }]);
+    const member = engine.table.get(name) ??
+      engine.table.add(makeNode(name, undefined, undefined, meta), MemberStatus.alive, 0n);
+    recovery.onEvent({ type, members: [member] });
+  };
+  report("member-join", "me");
+  report("member-join", "db", "db");
+  for (let i = 0; i < 70; i++) report("member-join", `w${i}`);
+  report("member-failed", "w69");
+  const names = partnersOf(restart(saved())).split(" ");
+  deepEqual([names.length, names[0], names.at(-1)], [64, "w1", "w69"]);
 });

@@ -162,6 +162,9 @@ Deno.test("replaying a compacted snapshot restores the same state, for arbitrary
       failedAtMs,
       ownNames,
       abandoned,
+      partners: new Map(
+        Array.from(failed.keys(), (name) => [name, { name, tags: { [name + "k"]: "a\nb" } }]),
+      ),
       clock,
       eventClock,
       queryClock,
@@ -169,7 +172,7 @@ Deno.test("replaying a compacted snapshot restores the same state, for arbitrary
     const options = { rejoinAfterLeave: false, warn: () => {}, onLeave: () => {} };
     const again = replaySnapshot(encodeText(compactText(state, false)), options).state;
     deepEqual([`${[...again.failed]}`, again.abandoned], [`${[...failed]}`, abandoned]);
-    deepEqual([again.failedAtMs, again.ownNames], [failedAtMs, ownNames]);
+    deepEqual([again.failedAtMs, again.ownNames, again.partners], [failedAtMs, ownNames, state.partners]);
     const read = replay(compactText(state, false));
     deepEqual(read.warnings, []);
     deepEqual(read.alive, [...alive].map(([key, address]) => `${key}=${address}`));
