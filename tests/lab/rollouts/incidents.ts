@@ -20,6 +20,52 @@ export class Incidents {
     };
   }
 
+  /** The agent restarts during a slow run, and another deployment follows. */
+  async outliveAgent(leader: Host, host: Host): Promise<void> {
+    const { world, dice, operator } = this;
+    const version = operator.newVersion(true);
+    world.release(version, { runMs: 40_000, hosts: [host.name], ...dice.oneIn(3) && { handler: "hangs" } });
+    const slow = world.type(leader, `rollout -batch=100% -observe=0s ${LIMITS} deploy ${version}`);
+    await world.reach(() => slow.isOver || host.payloads.includes(version));
+    await this.#restartAgent(host);
+    if (dice.oneIn(3)) operator.rollBack(leader, "rollback deploy");
+    else {world.type(
+        leader,
+        `${dice.pick(["event", `rollout ${LIMITS}`])} deploy ${operator.newVersion(true)}`,
+      );}
+    await world.pass(10_000);
+    if (dice.oneIn(3)) operator.stop(leader, "rollout -stop -kill deploy");
+  }
+
+  /** All other hosts of the leader's zone or of the fleet crash, agents restart, and a rollout to that group follows. */
+  async forgetPartner(leader: Host): Promise<void> {
+    const { world, dice, operator } = this;
+    const zone = leader.spec.tags?.["zone"];
+    const others = world.hosts.filter((host) => host !== leader && host.isUp);
+    const neighbors = others.filter(({ spec }) => zone !== undefined && spec.tags?.["zone"] === zone);
+    const filter = neighbors.length > 0 && !dice.oneIn(4) ? `-tag=zone=${zone} ` : "";
+    const partners = filter === "" ? others : neighbors;
+    await world.pass(10_000);
+    for (const host of partners) host.killAgent();
+    await world.pass(dice.pick([1_000, 20_000]));
+    for (const host of world.hosts.filter(({ isUp }) => isUp && !dice.oneIn(4))) {
+      await this.#restartAgent(host);
+    }
+    await world.pass(45_000);
+    const line = `rollout ${filter}-observe=0s -wait=10s -restart-timeout=1m deploy ${
+      operator.newVersion(true)
+    }`;
+    await world.run(leader, line);
+    for (const host of partners) host.start();
+  }
+
+  async #restartAgent(host: Host): Promise<void> {
+    host.killAgent();
+    await this.world.pass(300);
+    host.start();
+    await this.world.pass(5_000);
+  }
+
   async #hangInCatchUp(leader: Host, host: Host): Promise<void> {
     const { world, dice, operator } = this;
     host.rebuild();

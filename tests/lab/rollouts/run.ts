@@ -44,12 +44,17 @@ export class RandomRun {
   readonly #rest: RestRules;
   /** True if the operator follows the advice after each failure. */
   readonly #isObedient: boolean;
+  /** For the hosts without a service manager. It is separate, so that the other seeds keep their stories. */
+  readonly #restartDice: Dice;
   readonly #examined = new Set<Command>();
 
   constructor(readonly seed: number) {
     const dice = this.#dice = new Dice(seed, "roll-outs");
     this.#weather = dice.oneIn(40) ? "dwindling" : dice.pick(WEATHERS);
-    this.world = new World(drawFleet(dice, this.#weather === "dwindling" ? 5 : undefined), seed);
+    this.#restartDice = new Dice(seed, "restarts");
+    const isUnmanaged = this.#weather !== "dwindling" && this.#restartDice.oneIn(3);
+    const fleet = drawFleet(dice, this.#weather === "dwindling" ? 5 : undefined);
+    this.world = new World(isUnmanaged ? fleet.map((spec) => ({ ...spec, isUnmanaged })) : fleet, seed);
     this.#isObedient = dice.oneIn(2);
     this.#operator = new Operator(this.world, dice);
     this.#rest = new RestRules(this.world, this.#verdicts);
@@ -90,6 +95,7 @@ export class RandomRun {
   }
 
   async #disturb(): Promise<void> {
+    if (this.world.hosts[0]!.spec.isUnmanaged) await this.#playRestart();
     const hasIncident = this.#dice.oneIn(4);
     if (hasIncident) await this.#playIncident();
     for (let step = 0; step < (hasIncident ? STEPS / 4 : STEPS); step++) {
@@ -103,6 +109,18 @@ export class RandomRun {
     const leader = this.#dice.pick(this.#live.filter((each) => each !== host));
     await this.#choose(host, new Incidents(this.world, this.#dice, this.#operator).actions(leader, host));
     await this.#pass(this.#dice.pick(PAUSES_MS));
+  }
+
+  async #playRestart(): Promise<void> {
+    const dice = this.#restartDice;
+    const host = dice.pick(this.#live.filter((each) => handlerOf(each, "deploy")));
+    const leader = dice.pick(this.#live.filter((each) => each !== host));
+    const incidents = new Incidents(this.world, dice, this.#operator);
+    const what = dice.pick(["outliveAgent", "forgetPartner"] as const);
+    this.world.tell(host.name, `* ${what}`);
+    this.#verdicts.count(`action ${what}`);
+    await incidents[what](leader, host);
+    await this.#pass(dice.pick(PAUSES_MS));
   }
 
   async #dwindle(): Promise<void> {

@@ -109,12 +109,17 @@ function mayCatchUp(world: World, { host, handler, name, number, startMs, image 
   return handler.retained === true && [...world.commands, ...world.rollouts].some(mayRetain);
 }
 
-/** True if a catch-up of another event began to drain the host shortly before this run did. */
+/**
+ * True if another event began to drain the host shortly before this run did, and had no turn to wait for: it is a
+ * catch-up, or its rollout was stopped in between.
+ */
 function isDrainingForOther(run: Run, rollouts: readonly Command[]): boolean {
   return run.host.runs.some((other) => {
     const leadMs = drainStartMs(run) - drainStartMs(other);
     return other.name !== run.name && other.handler.retained && drains(other.handler) &&
-      leadMs > 0 && leadMs <= GOSSIP_MS && !rollouts.some((each) => each.hasFollowed(other));
+      leadMs > 0 && leadMs <= GOSSIP_MS && !rollouts.some((each) =>
+        each.hasFollowed(other) && each.askedToStopMs > drainStartMs(run)
+      );
   });
 }
 
@@ -161,6 +166,11 @@ export function handlerOf({ spec }: Host, name: string): HandlerSpec | undefined
 export function selects(command: Command, host: Host): Certainty {
   const nodes = command.values("node");
   if (!handlerOf(host, command.name) || nodes.length > 0 && !nodes.includes(host.name)) return NO;
+  return hasTags(command, host);
+}
+
+/** Whether a host matches the command's `-tag` filters, even if it is not a target. */
+export function hasTags(command: Command, host: Host): Certainty {
   const specs = host.specsIn(command.startMs - CONFUSION_MS / 4, command.endMs);
   return all(
     command.values("tag").map((filter) => {

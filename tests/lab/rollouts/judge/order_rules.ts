@@ -1,4 +1,5 @@
 /** No host runs a deployment twice, or after a newer one. */
+import { parseGoDuration } from "../../../../lib/base/go_duration.ts";
 import type { Command } from "../world/command.ts";
 import type { Run } from "../world/host.ts";
 import { ASSETS, CHECK_INTERVAL_MS } from "../world/host_spec.ts";
@@ -23,8 +24,30 @@ export class OrderRules {
       const newer = earlier.find(({ payload }) => this.isOlder(run.payload, payload, run.startMs));
       this.verdicts.expect("order", newer === undefined, run.startMs, `${place} after ${newer?.payload}`);
       this.#once(run, earlier, place);
+      this.#afterSurvivors(run, earlier, place);
+      this.#timeout(run);
     }
     for (const command of this.world.rollouts) this.#overtaken(command);
+  }
+
+  /** A handler waits for its previous run, even if an earlier agent started that. */
+  #afterSurvivors(run: Run, earlier: readonly Run[], place: string): void {
+    const previous = earlier.findLast(({ handler }) => handler.command === run.handler.command);
+    if (previous === undefined || previous.agent === run.agent || previous.outcome === "cut") return;
+    if (previous.host.up.always(previous.startMs, previous.endMs)) return;
+    const text = `${place} while run #${previous.number} is still going on`;
+    this.verdicts.expect("survivor", previous.endMs <= run.startMs, run.startMs, text);
+  }
+
+  /** Whichever agent is running by then enforces a handler's `timeout`. */
+  #timeout({ handler, host, startMs, endMs, number, hadFullDisk }: Run): void {
+    if (handler.timeout === undefined || hadFullDisk || host.spec.isForgetful) return;
+    const dueMs = startMs + parseGoDuration(handler.timeout);
+    const lastMs = Math.min(endMs, this.world.nowMs);
+    if (lastMs < dueMs) return;
+    const fromMs = lastMs - 3 * GOSSIP_MS;
+    const isLate = fromMs > dueMs && host.up.always(fromMs, lastMs) && !host.troubled.ever(fromMs, lastMs);
+    this.verdicts.expect("timeout", !isLate, lastMs, `run #${number} outlasts its timeout on ${host.name}`);
   }
 
   /**

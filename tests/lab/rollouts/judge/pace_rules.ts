@@ -3,12 +3,15 @@ import type { Command } from "../world/command.ts";
 import type { Host } from "../world/host.ts";
 import { drains, servicesOf } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
+import { NO, YES } from "./certainty.ts";
 import {
   amountOf,
   batchOf,
   CONFUSION_MS,
   GOSSIP_MS,
+  hasTags,
   isCalm,
+  JOIN_MS,
   type LedRun,
   nameOf,
   offers,
@@ -23,7 +26,10 @@ export class PaceRules {
   judge(): void {
     for (const led of this.ledRuns) {
       for (const service of led.served) {
-        if (led.interrupted.includes(service)) this.#spare(led, service);
+        if (led.interrupted.includes(service)) {
+          this.#spare(led, service);
+          this.#selectedSpare(led, service);
+        }
         this.#proof(led, service);
       }
       this.#batch(led);
@@ -52,17 +58,58 @@ export class PaceRules {
     this.verdicts.expect("spare", others.length >= needed, led.goMs, text);
   }
 
-  /** The least that `-min-healthy` can mean. */
-  #minimum(led: LedRun, service: string): number {
+  /** If `-tag` selects several hosts of a service, `auto` keeps one of those. */
+  #selectedSpare(led: LedRun, service: string): void {
+    const { command, goMs } = led;
+    const { hosts } = this.world;
+    const [written = "auto"] = command.values("min-healthy");
+    if (written !== "auto" || command.isRollback || command.values("node").length > 0) return;
+    if (command.values("tag").length === 0 || command.host.upgradedMs > command.startMs) return;
+    const known = hosts.filter((host) =>
+      hasTags(command, host) === YES &&
+      (host.up.always(command.startMs - JOIN_MS, command.startMs) || host.crashed.at(command.startMs))
+    );
+    if (!known.includes(led.host) || this.#minimum(led, service, known) === 0) return;
+    const hasSpare = hosts.some((host) =>
+      host !== led.host && hasTags(command, host) !== NO && this.#mayServe(host, service, led)
+    );
+    const text = `${nameOf(led)} leaves ${service} without a selected host`;
+    this.verdicts.expect("selected-spare", hasSpare, goMs, text);
+  }
+
+  /** True if the run's host has seen this partner serve until it crashed, and nothing can have made it forget that. */
+  #isAwaited(partner: Host, service: string, { host, command, goMs }: LedRun): boolean {
+    const { world } = this;
+    const crashMs = partner.crashed.changesMs.findLast((ms) => ms <= goMs);
+    if (crashMs === undefined || !partner.crashed.always(Math.min(goMs, command.startMs), goMs)) return false;
+    const seenMs = crashMs - JOIN_MS;
+    const { isForgetful, options = {} } = host.spec;
+    const mayForget = isForgetful || host.bootedMs > 0 || host.upgradedMs > 0 ||
+      host.diskFaults.ever(0, goMs) ||
+      Object.keys(options).some((key) => key.startsWith("reconnect_timeout"));
+    const isRemoved = world.commands.some(({ args, startMs }) =>
+      args[0] === "force-leave" && args.includes(partner.name) && startMs <= goMs
+    );
+    return !mayForget && !isRemoved && serves(partner, service, seenMs, crashMs - 1) &&
+      host.up.always(seenMs, crashMs) && isCalm(world, [host, partner], crashMs - 1);
+  }
+
+  /** The least that `-min-healthy` can mean among these hosts. */
+  #minimum(led: LedRun, service: string, among = this.world.hosts): number {
     const { world } = this;
     const { command, goMs } = led;
     const [written = "auto"] = command.values("min-healthy");
-    const hosts = world.hosts.filter((host) => offers(host, service));
+    const hosts = among.filter((host) => offers(host, service));
     if (written !== "auto") {
       const present = hosts.filter((host) =>
         host.up.always(goMs - GOSSIP_MS, goMs) && isCalm(world, [host, command.host], goMs)
       );
       return amountOf(written, present.length, Math.ceil);
+    }
+    const isAwaited = (host: Host) => host !== led.host && this.#isAwaited(host, service, led);
+    if (!command.isRollback && command.values("batch").length === 0 && hosts.some(isAwaited)) {
+      this.verdicts.count("spare of a host that is down");
+      if (serves(led.host, service, command.startMs - GOSSIP_MS, goMs - 1)) return 1;
     }
     const own = [...this.#ownBefore(led), led];
     const hadTwo = ({ goMs }: LedRun) =>

@@ -142,7 +142,14 @@ export class ResultRules {
     const other = this.ledRuns.find((led) => replaces(led) && led.run.startMs < command.endMs);
     if (other === undefined || this.world.cut.ever(command.startMs - CONFUSION_MS, command.endMs)) return;
     const sinceMs = other.run.startMs + GOSSIP_MS;
-    const late = own.find(({ host, goMs }) => goMs > sinceMs && !host.troubled.ever(command.startMs, goMs));
+    // A host that was started in time can have waited in its handler's queue until the very moment of its run.
+    const wasQueued = ({ host, run }: LedRun) =>
+      host.runs.some(({ startMs, endMs }) =>
+        startMs < sinceMs && sinceMs < endMs && Math.abs(run.startMs - endMs) <= GOSSIP_MS
+      );
+    const late = own.find((led) =>
+      led.goMs > sinceMs && !led.host.troubled.ever(command.startMs, led.goMs) && !wasQueued(led)
+    );
     const retains = command.isRetained && own.some(({ run }) => run.startMs > sinceMs) ||
       command.isRetained && command.lines.some(({ text, atMs }) => atMs > sinceMs && / ok /.test(text));
     const text = `${command.label} ${late ? `starts ${late.host.name}` : "is retained"} after ${

@@ -1,6 +1,6 @@
 /** A simulated host: its agent, its application, and what can happen to both. */
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
-import type { ScriptOptions, ScriptResult } from "../../../../lib/platform/platform.ts";
+import type { RunningScript, ScriptOptions, ScriptResult } from "../../../../lib/platform/platform.ts";
 import type { SimNetwork } from "../../../../lib/sim/sim_network.ts";
 import type { SimDisk } from "../../../../lib/sim/sim_storage.ts";
 import { decodeReply, encodeQuery } from "../../dns_client.ts";
@@ -37,6 +37,8 @@ export class Host implements Computer {
   readonly troubled = new Spans();
   /** When its agent was leaving the cluster for a reboot that a handler had asked for. */
   readonly leaving = new Spans();
+  /** When its agent was away without having begun to leave. */
+  readonly crashed = new Spans();
   /** When its disk was full, or has lost files. */
   readonly diskFaults = new Spans();
   /** Its configurations, each with the time from which it has applied. */
@@ -74,6 +76,7 @@ export class Host implements Computer {
   readonly #scripts: Scripts<Host>;
   #isOn = false;
   #hasLogged = false;
+  #isLeaving = false;
 
   constructor(stage: Stage, public spec: HostSpec, readonly ip: string) {
     this.#stage = stage;
@@ -145,7 +148,8 @@ export class Host implements Computer {
     this.agent = agent;
     this.up.set(true, this.#stage.nowMs);
     this.troubled.set(false, this.#stage.nowMs);
-    this.isRestarting = false;
+    this.crashed.set(false, this.#stage.nowMs);
+    this.isRestarting = this.#isLeaving = false;
     for (const run of this.runs) {
       if (run.outcome === "ok") run.backMs = Math.min(run.backMs, this.#stage.nowMs);
     }
@@ -206,6 +210,7 @@ export class Host implements Computer {
 
   leave(): void {
     this.#trouble("the agent leaves");
+    this.#isLeaving = true;
     this.agent?.signal("SIGINT");
   }
 
@@ -283,8 +288,15 @@ export class Host implements Computer {
   }
 
   runScript(script: string, options: ScriptOptions): Promise<ScriptResult> {
-    options.onReleased?.();
     return this.#scripts.run(script, options);
+  }
+
+  findScript(pid: number): RunningScript | undefined {
+    return this.#scripts.shells.get(pid);
+  }
+
+  killScript(pid: number): Promise<void> {
+    return Promise.resolve(this.#scripts.shells.get(pid)?.kill.abort());
   }
 
   /** As systemd does it: the agent leaves before a reboot, and only stops before its own restart. */
@@ -308,6 +320,7 @@ export class Host implements Computer {
 
   #powerOff(): void {
     this.#kill();
+    this.#scripts.cut(false);
     this.application.stop();
     this.#isOn = false;
     this.#scripts.boots++;
@@ -323,12 +336,13 @@ export class Host implements Computer {
     if (agent !== this.agent || !this.up.set(false, this.#stage.nowMs)) return;
     if (agent.crash !== undefined) this.#stage.crashes.push(`${this.name}: ${Deno.inspect(agent.crash)}`);
     this.#tell("the agent has ended");
+    if (!this.#isLeaving && !this.leaving.isOn) this.crashed.set(true, this.#stage.nowMs);
     this.leaving.set(false, this.#stage.nowMs);
     if (!this.isRestarting) this.troubled.set(true, this.#stage.nowMs);
     // Promises of the ended process can still run, but must write nothing.
     for (const disk of this.disks.values()) disk.open();
     this.largeFiles.disk.open();
-    this.#scripts.cut();
+    this.#scripts.cut(true);
     this.#hasLogged = true;
     this.look();
   }

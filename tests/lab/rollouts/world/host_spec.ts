@@ -55,6 +55,8 @@ export interface HostSpec {
   readonly skewMs?: number;
   /** True if the agent has no snapshot, and so forgets its runs when it ends. Its handlers cannot be retained. */
   readonly isForgetful?: boolean;
+  /** True if no service manager ends the handlers together with their agent. Those with `restarts` end anyway. */
+  readonly isUnmanaged?: boolean;
   /** Further keys for the configuration, and for each check in it. */
   readonly options?: Readonly<Record<string, unknown>>;
   readonly checkOptions?: Readonly<Record<string, unknown>>;

@@ -21,7 +21,7 @@ const DNS_CLIENT = Address.fromHost("127.0.0.1", 40_000);
 export type Executable = typeof runCli;
 
 /** What a process finds on its host. */
-export interface Computer {
+export interface Computer extends Pick<ports.Platform, "findScript" | "killScript"> {
   readonly name: string;
   readonly ip: string;
   readonly network: SimNetwork;
@@ -135,6 +135,8 @@ export class Program {
       filePorts: () => this.#later(() => computer.largeFiles),
       openInput: async (path) => await (await this.#later(() => computer.largeFiles)).openInput(path),
       runScript: (script, options) => this.#later(() => computer.runScript(script, options)),
+      findScript: (pid) => computer.findScript?.(pid),
+      killScript: (pid) => this.#later(() => computer.killScript!(pid)),
       memoryUsage: () => ({ usedBytes: 1_000, residentBytes: 2_000 }),
       memoryRoom: () => ({ machineBytes: Infinity, heapBytes: Infinity }),
       openFiles: () => Promise.resolve({ open: 30, max: 1_024 }),

@@ -1,5 +1,5 @@
 /** The scripts that the agent of a simulated host runs: its handlers, their conditions, and its checks. */
-import type { ScriptOptions, ScriptResult } from "../../../../lib/platform/platform.ts";
+import type { RunningScript, ScriptOptions, ScriptResult } from "../../../../lib/platform/platform.ts";
 import type { Application, Release } from "./application.ts";
 import { CONDITION, type HandlerSpec, type HostSpec, kindOf, PREPARATION, servicesOf } from "./host_spec.ts";
 import type { Program } from "./program.ts";
@@ -9,7 +9,15 @@ import type { Stage } from "./stage.ts";
 
 const ACTIVE_KINDS = ["deploy", "configure", "reboot"];
 
-/** `aborted` by the agent, or `cut` by the end of the agent. */
+/** Every shell gets the lowest free ID from here on, so IDs are reused all the time. */
+const FIRST_PID = 100;
+
+interface Shell extends RunningScript {
+  readonly kill: AbortController;
+  isReleased: boolean;
+}
+
+/** `aborted` by an agent, or `cut` by the end of the agent or a power failure. */
 type Outcome = "running" | "ok" | "failed" | "aborted" | "cut";
 
 /** One run of a handler that does something. */
@@ -64,6 +72,9 @@ export class Scripts<Host extends Machine<Host>> {
   readonly #host: Host;
   readonly #onRestart: OnRestart;
   readonly #running = new Map<RunOn<Host>, (outcome: Outcome) => void>();
+  /** The shells that can outlive their agent, by process ID. */
+  readonly shells = new Map<number, Shell>();
+  #spawned = 0;
 
   /** @param onRestart is called when a handler has asked for a restart. */
   constructor(stage: Stage, host: Host, onRestart: OnRestart) {
@@ -77,6 +88,30 @@ export class Scripts<Host extends Machine<Host>> {
   }
 
   run(script: string, options: ScriptOptions): Promise<ScriptResult> {
+    return this.#host.spec.isUnmanaged && options.beforeRelease
+      ? this.#runInShell(script, options)
+      : this.#run(script, options);
+  }
+
+  async #runInShell(script: string, options: ScriptOptions): Promise<ScriptResult> {
+    let pid = FIRST_PID;
+    while (this.shells.has(pid)) pid++;
+    const kill = new AbortController();
+    const shell = { identity: `${++this.#spawned}`, hasStartedAgent: false, kill, isReleased: false };
+    this.shells.set(pid, shell);
+    await options.beforeRelease!(pid);
+    if (this.shells.get(pid) !== shell) return resultOf(1);
+    shell.isReleased = true;
+    options.abort?.addEventListener("abort", () => kill.abort());
+    const result = options.abort?.aborted
+      ? resultOf(1)
+      : await this.#run(script, { ...options, abort: kill.signal });
+    this.shells.delete(pid);
+    return result;
+  }
+
+  #run(script: string, options: ScriptOptions): Promise<ScriptResult> {
+    options.onReleased?.();
     const handler = this.#host.spec.handlers.find((each) => kindOf(each) === script.split(" ")[0]);
     if (handler !== undefined && ACTIVE_KINDS.includes(kindOf(handler))) {
       return this.#handle(handler, options);
@@ -93,9 +128,12 @@ export class Scripts<Host extends Machine<Host>> {
     for (const [run, end] of this.#running) if (run.release.handler === "hangs") end("failed");
   }
 
-  /** The agent has ended, and its handlers end with it. */
-  cut(): void {
-    for (const end of this.#running.values()) end("cut");
+  /** The agent has ended. Its handlers end with it, unless the host is unmanaged and still has power. */
+  cut(hasPower: boolean): void {
+    for (const [pid, { isReleased }] of this.shells) if (!isReleased) this.shells.delete(pid);
+    for (const [{ handler }, end] of this.#running) {
+      if (!hasPower || !this.#host.spec.isUnmanaged || handler.restarts !== undefined) end("cut");
+    }
   }
 
   #testCondition(payload: string): ScriptResult {
