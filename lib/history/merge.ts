@@ -32,7 +32,8 @@ export function mergeHistories(witnesses: readonly Witness[]): Required<Happenin
   const incidents = groups.flatMap((group): Incident[] => {
     const atMs = timeOf(group);
     const seenBy = group.map(({ by }) => by);
-    const { by: _by, isFresh: _isFresh, firstList: _firstList, ...entry } = mostTelling(group);
+    const { by: _by, isFresh: _isFresh, pausedAtMs: _pausedAtMs, firstList: _firstList, ...entry } =
+      mostTelling(group);
     // Call `couldSee` for every witness and incident, because it expects the times in chronological order.
     const able = watches.filter(({ name, couldSee }) =>
       couldSee(atMs) && name !== entry.about || seenBy.includes(name)
@@ -63,10 +64,14 @@ function bestEvents(witnesses: readonly (readonly Report[])[]): readonly Report[
   const candidates = witnesses.map((reports) => {
     const events = reports.filter(isEvent);
     const starts = reports.filter(({ kind }) => kind === "started").length;
-    // After a restart, an agent can receive old events for a second time.
-    return { events, starts, sure: sum(events.filter(({ isFresh }) => !isFresh)), all: sum(events) };
+    // After a restart, an agent can receive old events for a second time. After a pause, it receives them late.
+    const prompt = events.filter(({ pausedAtMs }) => pausedAtMs === undefined);
+    const sure = sum(prompt.filter(({ isFresh }) => !isFresh));
+    return { events, starts, sure, all: sum(events), prompt: sum(prompt) };
   }).filter(({ all }) => all > 0);
-  return candidates.sort((a, b) => b.sure - a.sure || a.starts - b.starts || b.all - a.all)[0]?.events ?? [];
+  return candidates.sort((a, b) =>
+    b.sure - a.sure || a.starts - b.starts || b.all - a.all || b.prompt - a.prompt
+  )[0]?.events ?? [];
 }
 
 /** Returns the groups in creation order, which matters because a member can fail and return in the same millisecond. */
@@ -105,14 +110,15 @@ function groupsOf(reports: readonly Report[], explained: ReadonlySet<Report>): G
  * @param isOutdated true if the member has left since the group's arrival, or has arrived since the group's leave.
  */
 function fits(report: Report, group: Group, isOutdated: boolean): boolean {
-  const { atMs, kind, detail, firstList } = report;
+  const { atMs, kind, detail, firstList, pausedAtMs = atMs } = report;
   if (isAlive(kind) && detail !== "" && group.some((other) => ![detail, ""].includes(other.detail))) {
     return false;
   }
   // A witness that was cut off hears of joins, moves and leaves when it returns, however late that is.
   const canBeLate = (kind === "joined" || kind === "moved" || kind === "left") && firstList === undefined &&
     !isOutdated && group.some((other) => other.kind === kind);
-  return canBeLate || atMs - group[0].atMs <= SPREAD_MS;
+  // A witness that was paused hears of everything that happened meanwhile.
+  return canBeLate || (isOutdated ? atMs : pausedAtMs) - group[0].atMs <= SPREAD_MS;
 }
 
 /** The report with the most informative kind, such as `moved` rather than `joined`. */
@@ -121,13 +127,14 @@ function mostTelling(group: Group): Report {
 }
 
 /**
- * Returns when the incident was first seen. Prefers witnesses that had not just started, because a newly started
- * witness may report an incident long after it happened.
+ * Returns when the incident was first seen. Prefers witnesses that had not just started or resumed, because those may
+ * report an incident long after it happened.
  */
 function timeOf(group: Group): number {
+  const prompt = group.filter(({ pausedAtMs = Infinity }) => pausedAtMs > group[0].atMs);
   // A witness that was cut off may have reported a failure long before the member actually failed.
   const earliestMs = group[0].kind === "failed"
-    ? group[group.length >> 1]!.atMs - FAILURE_SPREAD_MS
+    ? (prompt[prompt.length >> 1] ?? group[0]).atMs - FAILURE_SPREAD_MS
     : -Infinity;
   const seen = group.filter(({ atMs, firstList }) => firstList === undefined && atMs >= earliestMs);
   return (seen.find(({ isFresh }) => !isFresh) ?? seen[0] ?? group[0]).atMs;

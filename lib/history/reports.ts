@@ -22,6 +22,8 @@ export interface Report extends Entry {
   readonly by: string;
   /** True if the agent had just started, so the incident may have happened while it was down. */
   readonly isFresh: boolean;
+  /** Only if the agent had just resumed from a long pause, in which the incident may have happened: when that began. */
+  readonly pausedAtMs?: number;
   /** If the report came from the first member list that the agent received, all the names in that list. */
   readonly firstList: readonly string[] | undefined;
 }
@@ -30,23 +32,43 @@ export interface Report extends Entry {
 export const SPREAD_MS = 30_000;
 /** For this long after starting, an agent may still be learning of changes that are old news to the others. */
 export const LEARNING_MS = 60_000;
+/** After a pause of this length, an agent's news is noticeably late. */
+export const LONG_PAUSE_MS = 5_000;
+/** An agent can handle the packets that waited during a pause just before it records the pause. */
+const RESUME_MS = 1_000;
+/** Each entry is compared with this many of the last pauses. */
+const PAUSES_MAX = 64;
 /** An agent that joins a cluster receives the member list within this time. */
 const FIRST_LIST_MS = 5_000;
 
 export function reportsOf({ name, entries, clockAheadMs }: Witness): Report[] {
   const firstLists = firstListsOf(entries);
+  const pauses = longPausesOf(entries);
   let startMs = -Infinity;
   return entries.map((entry) => {
     if (entry.kind === "started") startMs = entry.atMs;
+    const pause = pauses.find(({ endMs }) =>
+      entry.atMs >= endMs - RESUME_MS && entry.atMs <= endMs + SPREAD_MS
+    );
     return {
       ...entry,
       atMs: Math.round(entry.atMs - clockAheadMs),
       ...entry.lastMs !== undefined && { lastMs: Math.round(entry.lastMs - clockAheadMs) },
       by: name,
       isFresh: entry.atMs - startMs <= LEARNING_MS,
+      ...pause && { pausedAtMs: pause.beginMs - clockAheadMs },
       firstList: firstLists.get(entry),
     };
   });
+}
+
+/** An entry that counts several pauses has only the times of the first and the last. */
+function longPausesOf(entries: readonly Entry[]): { beginMs: number; endMs: number }[] {
+  return entries.flatMap(({ kind, atMs, lastMs = atMs, longestMs = 0 }) =>
+    kind === "paused" && longestMs >= LONG_PAUSE_MS
+      ? [atMs, lastMs].map((endMs) => ({ beginMs: endMs - longestMs, endMs }))
+      : []
+  ).slice(-PAUSES_MAX);
 }
 
 /**
