@@ -42,6 +42,13 @@ export function reasonOf(fault: HostFault): string {
   return withoutStop(headlineRun(fault)?.failure ?? fault.checks[0]!.reason);
 }
 
+/** Equal for two hosts that fail in the same way. */
+export function symptomOf(fault: HostFault): string {
+  const run = headlineRun(fault);
+  const subject = run === undefined ? fault.checks[0]!.name : run.details?.passedAtMs === undefined;
+  return JSON.stringify([codeOf(fault), subject, reasonOf(fault)]);
+}
+
 export function detailsOf(fault: HostFault): string[] {
   const { report, run, checks } = fault;
   if (flaps(fault)) {

@@ -14,7 +14,7 @@ import { nodeFlag, repairCommand, retainedCommand } from "./repair_command.ts";
 import { keyAdvice, lacksSecretsKey, suspectSecret, UNDO_SECRET } from "./secret_remedy.ts";
 import { isReleaseAtFault, type Spread, spreadOf } from "./spread.ts";
 import { runsOn } from "./surveyed.ts";
-import { hasRecoveredWithOthers, haveFailedTogether } from "./timing.ts";
+import { hasRecoveredWithOthers, haveFailedTogether, servicesOf } from "./timing.ts";
 
 export const REPAIR_ADVICE =
   "Fix the service or the check. The tags are restored automatically once the check passes.";
@@ -50,6 +50,7 @@ const RULES: readonly Rule[] = [
   slowStart,
   takesNoFiles,
   killedProcess,
+  nothingDeployed,
   changedHost,
   brokenBefore,
   badSecret,
@@ -171,6 +172,23 @@ function killedProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Re
   return { culprit: "host", reasons: [], advice: processAdvice(facts, fault) + alternative };
 }
 
+/** Setting up a new host adds its checks or boots it, but neither is why its service is not running yet. */
+function nothingDeployed(fault: HostFault, _spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const { report, run, checks, installation } = fault;
+  if (run !== undefined || installation !== undefined || !checks.every((check) => check.hasNotPassed)) {
+    return undefined;
+  }
+  const services = servicesOf(fault);
+  const deployer = facts.reports.flatMap(({ installations = [] }) => installations)
+    .find((each) => each.services.some((service) => services.includes(service)))?.name;
+  const name = report.undeployedServices?.find(({ service }) => services.includes(service))?.name ?? deployer;
+  if (name === undefined || report.deployed?.some((each) => each.name === name)) return undefined;
+  const advice = report.pendingCatchUps?.includes(name)
+    ? advise`Wait for ${report.name} to catch up.`
+    : advise`Roll out \`${name}\` to it with \`${nodeFlag(report.name)}\`, or start the service there.`;
+  return { culprit: "host", reasons: [`\`${name}\` has not been deployed on ${report.name} yet.`], advice };
+}
+
 /** Editing the checks cannot make a process exit, and a running process evidently did start at boot. */
 function changedHost(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
   const change = suspectChange(fault);
@@ -178,7 +196,7 @@ function changedHost(fault: HostFault, spread: Spread, facts: ReportIndex): Reme
   if (change === undefined) return undefined;
   if (state === "exited" || state === "running" && change.kind === "boot") return undefined;
   const advice = change.kind === "reload"
-    ? "The check has been failing since the reload. Fix or undo that edit, and run `serf reload` again."
+    ? "The check has been failing since the reload. If the service is new, deploy or start it. Otherwise, fix or undo the change to the check, and run `serf reload` again."
     : "The service has been down since the host booted. Start it and enable it at boot, for example with `systemctl enable --now`.";
   const alternative = rollbackAlternative("If that does not help", fault, spread, facts);
   return { culprit: "host", reasons: [change.text], advice: advice + alternative };

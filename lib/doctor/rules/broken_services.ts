@@ -10,6 +10,7 @@ import {
   flaps,
   headlineRun,
   reasonOf,
+  symptomOf,
   withoutStop,
 } from "../causes/fault_text.ts";
 import { faultAgeMs, faultsOn, type HostFault } from "../causes/host_faults.ts";
@@ -26,6 +27,8 @@ import { awaitedName, failingMembers, flappingChecks, SERVICES_MAX, unexcusedChe
 import { takenPortRemedy, withoutEffectsOfTakenPorts } from "./taken_ports.ts";
 
 const EVIDENCE_MAX = 3;
+/** The maximum number of findings for one cause. */
+const REASONS_MAX = 4;
 const FROM_GOSSIP = "This is known only from gossip, which does not include the reason.";
 
 type Judged = HostFault & { readonly remedy: Remedy };
@@ -47,7 +50,7 @@ export function brokenServices(facts: ReportIndex): Finding[] {
     ...down.map((service) =>
       outageFinding(facts, service, faults.filter((fault) => isAbout(fault, service)))
     ),
-    ...Array.from(ofOneCause.values(), (same) => faultFinding(facts, same)),
+    ...[...ofOneCause.values()].flatMap((same) => faultFindings(facts, same)),
     ...unaskedChecks(services.filter((service) => ![...down, ...awaited].includes(service)), isUntold),
     ...unaskedRuns(facts, isUntold),
   ];
@@ -63,21 +66,40 @@ function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Jud
   }).map((fault) => ({ ...fault, remedy: takenPortRemedy(facts, fault) ?? remedyFor(facts, fault) }));
 }
 
-/** @param same a single failure, or all failures caused by one release, secret or shared dependency. */
-function faultFinding(facts: ReportIndex, same: readonly Judged[]): Finding {
-  const first = same.find(headlineRun) ?? same.find((fault) => !flaps(fault)) ?? same[0]!;
-  const { remedy } = first;
-  const members = [...new Set([...same.map(({ report }) => report.name), ...remedy.members ?? []])].sort();
-  const others = same.filter((fault) => reasonOf(fault) !== reasonOf(first));
+/**
+ * Hosts share a finding only if they fail in the same way, so that none is shown with another's error or output.
+ * @param all a single failure, or all failures caused by one release, secret or shared dependency.
+ */
+function faultFindings(facts: ReportIndex, all: readonly Judged[]): Finding[] {
+  const rank = (fault: Judged) => headlineRun(fault) ? 0 : flaps(fault) ? 2 : 1;
+  const groups = [...Map.groupBy(all.toSorted((a, b) => rank(a) - rank(b)), symptomOf).values()].slice(
+    0,
+    REASONS_MAX,
+  );
+  const told = new Set(hostsOf(groups.flat()));
+  const untold = [...new Set([...hostsOf(all), ...groups[0]![0]!.remedy.members ?? []])]
+    .filter((member) => !told.has(member)).sort();
+  return groups.map((same, index) => faultFinding(facts, same, index === 0 ? untold : []));
+}
+
+function hostsOf(faults: readonly Judged[]): string[] {
+  return [...new Set(faults.map(({ report }) => report.name))].sort();
+}
+
+/** @param untold other hosts with the same cause, for which no finding gives a reason. */
+function faultFinding(facts: ReportIndex, same: readonly Judged[], untold: readonly string[]): Finding {
+  const first = same[0]!;
+  const hosts = hostsOf(same);
+  const members = [...hosts, ...untold].sort();
   return {
     code: codeOf(first),
     severity: "warning",
-    text: faultText(first, members.length === 1 ? facts.describe(members[0]!) : listNames(members)),
+    text: faultText(first, members.length === 1 ? facts.describe(members[0]!) : listNames(hosts)),
     evidence: [
-      ...reasonsFor(first),
-      ...members.length === 1 ? detailsOf(first) : others.map((fault) => faultText(fault, fault.report.name)),
-    ].slice(0, EVIDENCE_MAX),
-    advice: remedy.advice,
+      ...untold.length > 0 ? [`It has also failed on ${listNames(untold)}.`] : [],
+      ...[...reasonsFor(first), ...hosts.length === 1 ? detailsOf(first) : []].slice(0, EVIDENCE_MAX),
+    ],
+    advice: first.remedy.advice,
     members,
     ...attachmentsOf(same, first),
   };
@@ -94,13 +116,23 @@ function outageFinding(facts: ReportIndex, service: ServiceState, faults: readon
     faults.find(({ remedy }) => remedy.culprit === "shared") ??
     faults.find(({ remedy }) => remedy.culprit === "host") ?? (members.length === 1 ? faults[0] : undefined);
   const news = faults.filter((fault) => !isOneReason || !reasonOf(fault).includes(reason));
+  const attachments = attachmentsOf(faults, decisive);
+  // The output is shown below the text, which must say whose it is.
+  const quoted = isOneReason
+    ? undefined
+    : faults.find(({ checks }) =>
+      checks.some(({ explanation }) =>
+        explanation !== undefined && explanation.lines === attachments.explanation
+      )
+    );
   return {
     code: "service-down",
     severity: isOutageLasting(facts, service) ? "error" : "warning",
     text: `No copy of the service \`${service.name}\` is passing.` +
       (members.length === 0
         ? ""
-        : ` It is failing on ${listNames(members)}${isOneReason ? `: ${reason}` : ""}.`),
+        : ` It is failing on ${listNames(members)}${isOneReason ? `: ${reason}` : ""}.`) +
+      (quoted === undefined ? "" : ` The output is from ${quoted.report.name}.`),
     evidence: [
       ...decisive === undefined ? releaseTexts(faults[0]?.deployment) : reasonsFor(decisive),
       // The timing helps the user judge whether the release or a shared dependency could be the cause.
@@ -108,11 +140,12 @@ function outageFinding(facts: ReportIndex, service: ServiceState, faults: readon
         ? []
         : [`The first copy started failing ${ageText(Math.max(...faults.map(faultAgeMs)))}.`],
       ...service.parts.every(({ condition }) => condition === "failing") ? [] : [`${service.trouble}.`],
-      ...news.map((fault) => faultText(fault, fault.report.name)),
-    ].slice(0, EVIDENCE_MAX),
+    ].slice(0, EVIDENCE_MAX).concat(
+      news.slice(0, REASONS_MAX).map((fault) => faultText(fault, fault.report.name)),
+    ),
     advice: decisive?.remedy.advice ?? outageAdvice(service, faults),
     members,
-    ...attachmentsOf(faults, decisive),
+    ...attachments,
   };
 }
 

@@ -36,17 +36,17 @@ export function failedWrites(facts: ReportIndex): Finding[] {
             durationText(report.writtenAtMs - atMs)
           } ago. A restart would lose the change.`
       ),
-      advice: `${remedyFor(errors)} ${nextStep(writes)}`,
+      advice: [...new Set(writes.slice(0, 8).map(remedyFor)), nextStep(writes)].join(" "),
       members: [report.name],
     }];
   });
 }
 
-function remedyFor(errors: readonly string[]): string {
-  if (errors.every(isOutOfSpace)) return "Free up space on that disk.";
+function remedyFor({ error, path }: FailedWrite): string {
+  if (isOutOfSpace(error)) return "Free up space on that disk.";
   // Write access would not help, and the file may be the user's only copy of a key.
-  return errors.includes(FOREIGN_FILE_TEXT)
-    ? "Rename the file that the agent did not create."
+  return error === FOREIGN_FILE_TEXT
+    ? advise`Rename ${path}, which the agent did not create.`
     : "Check the disk and the path, and give the agent's user write access to the file and its directory.";
 }
 

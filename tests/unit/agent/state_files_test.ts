@@ -126,15 +126,37 @@ Deno.test("the doctor says to rename a user's SNAPSHOT.keys, and not to restart,
   const { agent, keys } = await start({ encrypt_key: OLD }, { "/s.keys": NEW });
   await keys("install", NEW);
   deepEqual(writeAdvice(agent), [
-    "Rename the file that the agent did not create. Then repeat the last `serf keys` command.",
+    "Rename /s.keys, which the agent did not create. Then repeat the last `serf keys` command.",
   ]);
 });
 
-Deno.test("the doctor says to rename a user's SNAPSHOT.extra", async () => {
+function usersFile(): SimDisk {
   const disk = new SimDisk();
   disk.replace(encodeText("my notes\n"));
-  const { agent } = await start({}, {}, { "/s.extra": disk });
-  deepEqual(writeAdvice(agent), ["Rename the file that the agent did not create. Then restart the agent."]);
+  return disk;
+}
+
+for (const suffix of ["extra", "events", "retained", "deployed", "checks"]) {
+  Deno.test(`the doctor says to rename a user's SNAPSHOT.${suffix}`, async () => {
+    const checks = [{ tags: { web: "80" }, command: "true" }];
+    const { agent } = await start({ checks }, {}, { [`/s.${suffix}`]: usersFile() });
+    deepEqual(writeAdvice(agent), [
+      `Rename /s.${suffix}, which the agent did not create. Then restart the agent.`,
+    ]);
+  });
+}
+
+Deno.test("the doctor gives each file that cannot be written its own remedy", async () => {
+  const { agent, files, keys } = await start({ encrypt_key: OLD }, {}, {
+    "/s.extra": usersFile(),
+    "/s.events": usersFile(),
+  });
+  files.unwritable.set("/s.keys", "no space left on device");
+  await keys("install", NEW);
+  match(
+    writeAdvice(agent)[0],
+    /^Rename .s.events, .* Rename .s.extra, .* Free up space on that disk. Then restart/,
+  );
 });
 
 Deno.test("the doctor asks to repeat a key change only if the agent won't retry it", async () => {
