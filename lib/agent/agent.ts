@@ -29,6 +29,7 @@ import type { HistoryPeriod } from "./history/history_exchange.ts";
 import { EventHandlers } from "../handlers/event_handlers.ts";
 import { SurvivingScripts } from "../handlers/surviving_scripts.ts";
 import { type EventListener, EventOutlet } from "./event_outlet.ts";
+import type { Deployed } from "../deploy/model/inventory.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
 import { MemberHistory } from "../report/member_history.ts";
@@ -370,6 +371,10 @@ export class Agent {
 
   services(name: string): Promise<Services> {
     return this.inquiries.services(name);
+  }
+
+  deployed(name: string, withHistory: boolean): Promise<Deployed> {
+    return this.inquiries.deployed(name, withHistory);
   }
 
   diagnose(all: boolean, { forGuest = false }: { readonly forGuest?: boolean } = {}): Promise<Diagnosis> {

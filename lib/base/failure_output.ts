@@ -9,7 +9,7 @@ export const REFUSAL_PREFIX = "Refused: ";
  */
 export function outputToShow(failure: string, output: readonly string[]): readonly string[] {
   const lines = output.filter((line) => !repeatsRefusal(failure, line));
-  return lines.length === 1 && failure.endsWith(lines[0]!) ? [] : lines;
+  return lines.length === 1 && failure.endsWith(lines[0]!.trimStart()) ? [] : lines;
 }
 
 function repeatsRefusal(failure: string, line: string): boolean {

@@ -37,6 +37,7 @@ export type HttpBackend = Pick<
   | "report"
   | "overview"
   | "services"
+  | "deployed"
   | "deployments"
   | "diagnose"
   | "findHistory"
@@ -67,8 +68,8 @@ export class AgentSource implements ClusterSource {
     this.#pacer = new ListPacer(clock);
   }
 
-  async deployed(name: string, withHistory: boolean): Promise<Deployed> {
-    return await (await this.#agent.deployments.survey()).deployed(name, withHistory);
+  deployed(name: string, withHistory: boolean): Promise<Deployed> {
+    return this.#agent.deployed(name, withHistory);
   }
 
   async rollout(leader: string, id: number, known: number): Promise<RolloutView> {

@@ -113,8 +113,7 @@ export const DEPLOY_HANDLERS = {
   "rollout-stop": async ({ context }, { name, kill, user }) =>
     await (await context.backend.deployments.survey()).stop(name, kill, user),
 
-  deployed: async ({ context }, { name, withHistory }) =>
-    await (await context.backend.deployments.survey()).deployed(name, withHistory),
+  deployed: ({ context }, { name, withHistory }) => context.backend.deployed(name, withHistory),
 
   "deployed-log": async ({ context }, { member, name }) =>
     await (await context.backend.deployments.survey()).log(member, name),

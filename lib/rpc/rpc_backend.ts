@@ -11,6 +11,7 @@ import type { Logger, LogLevel } from "../base/ports.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { Deployments } from "../deploy/deployments.ts";
+import type { Deployed } from "../deploy/model/inventory.ts";
 import type { Services } from "../report/services.ts";
 import { type AgentReport, Overview } from "../report/report.ts";
 import type { SerfEvent } from "../serf/events.ts";
@@ -83,6 +84,8 @@ export interface RpcBackend {
   overview(): Promise<Overview>;
   /** @param name a service name, or "" for all services. */
   services(name: string): Promise<Services>;
+  /** Asks all members what is deployed. @param name the event name, or "" for all events. */
+  deployed(name: string, withHistory: boolean): Promise<Deployed>;
   /**
    * Looks for problems in the cluster.
    * @param all true to test many network links between members instead of just a few.

@@ -3,6 +3,7 @@ import { decodeText } from "../wire/text.ts";
 
 /** The maximum length of the line, in characters. */
 const LENGTH_MAX = 200;
+const TAB = "    ";
 /** Shorter arguments, such as `-v`, are no secrets. They can also be parts of words. */
 const SECRET_LENGTH_MIN = 4;
 /** With `token_dir`, scripts have the token of `admin` in their environment. */
@@ -27,15 +28,17 @@ export function readableOutput(output: Uint8Array, scripts: readonly string[]): 
   return secrets.reduce((rest, secret) => rest.replaceAll(secret, "..."), text.replace(TOKEN, "..."));
 }
 
-/** Returns the last lines with text, like {@linkcode readableOutput}. */
+/** Returns the last lines with text, like {@linkcode readableOutput}. They keep their indentation, as in a traceback. */
 export function lastLinesOf(output: Uint8Array, script: string, count: number): string[] {
-  const lines = readableOutput(output, [script]).split("\n").map((line) => line.replace(/\t+/g, " ").trim());
+  const lines = readableOutput(output, [script]).split("\n").map((line) =>
+    line.replace(/^\t+/, (tabs) => TAB.repeat(tabs.length)).replace(/\t+/g, " ").trimEnd()
+  );
   return lines.filter((line) => line !== "").slice(-count)
     .map((line) => line.length > LENGTH_MAX ? `${line.slice(0, LENGTH_MAX)}...` : line);
 }
 
 export function lastLineOf(output: Uint8Array, script: string): string {
-  return lastLinesOf(output, script, 1)[0] ?? "";
+  return lastLinesOf(output, script, 1)[0]?.trimStart() ?? "";
 }
 
 /**

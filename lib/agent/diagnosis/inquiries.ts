@@ -1,4 +1,6 @@
 /** Handles user requests for an agent's report, the service list, a diagnosis or the cluster history. */
+import { compareBytewise } from "../../base/go_text.ts";
+import type { Deployed } from "../../deploy/model/inventory.ts";
 import type { DiskReport } from "../../deploy/status/host_report.ts";
 import type { Diagnosis } from "../../doctor/finding.ts";
 import type { ClusterHistory } from "../../history/schema.ts";
@@ -130,6 +132,17 @@ export class Inquiries {
   async services(name: string): Promise<Services> {
     const { findServices } = await import("./find_services.ts");
     return await findServices(await this.overview(name, SERVICES_WAIT_MS), this.reporter.peers, name);
+  }
+
+  /** Asks all members what is deployed. Like {@linkcode services}, it counts the failed members that only peers list. */
+  async deployed(name: string, withHistory: boolean): Promise<Deployed> {
+    const { peers } = this.reporter;
+    const [deployed] = await Promise.all([
+      this.#agent.deployments.survey().then((survey) => survey.deployed(name, withHistory)),
+      waitAtMost(this.#platform.clock, peers.catchUp(false), SERVICES_WAIT_MS),
+    ]);
+    const elsewhere = peers.failures.report().failedElsewhere?.map((member) => member.name) ?? [];
+    return { ...deployed, down: [...new Set([...deployed.down, ...elsewhere])].sort(compareBytewise) };
   }
 
   /**

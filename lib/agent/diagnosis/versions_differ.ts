@@ -39,10 +39,14 @@ export function versionsDiffer(
       name === deployment.name &&
       (end === undefined || ageMs < CANARY_MS && mayBeCanary(deployment, hasLostLeader(deployment)))
     );
+  const isUnfinished = (deployment: Deployment) =>
+    rollouts.some(({ name, end }) => name === deployment.name && end?.exitCode === 1);
   const explained = new Set(findings.map(({ deployment }) => deployment));
   return deployments.filter(({ name }) => !explained.has(name)).flatMap((deployment) =>
     unfinishedRollback(deployment, rollouts) ??
-      (isRolledOut(deployment) ? [] : findingOf(deployment, defaultFiles, hasLostLeader(deployment)))
+      (isRolledOut(deployment)
+        ? []
+        : findingOf(deployment, defaultFiles, hasLostLeader(deployment), isUnfinished(deployment)))
   ).slice(0, FINDINGS_MAX);
 }
 
@@ -55,9 +59,9 @@ function unfinishedRollback(
   rollouts: Deployed["rollouts"],
 ): Finding | undefined {
   if (!lastRelease?.isTakenBack) return undefined;
-  const [last] = rollouts.filter((each) => each.name === name).sort((a, b) => a.ageMs - b.ageMs);
+  const last = rollouts.find((each) => each.name === name);
   const end = last?.rollback === undefined ? last?.autoRollback?.end : last.end;
-  const isRunning = rollouts.some((each) => each.name === name && each.end === undefined);
+  const isRunning = last?.end === undefined;
   const members = runs.filter((group) => group.version !== undefined && !group.hasNotBegun)
     .filter((group) => isCompatible(identityOf(group), identityOf(lastRelease)))
     .flatMap((group) => group.members).sort();
@@ -87,7 +91,12 @@ function mayBeCanary({ lastRelease, runs }: Deployment, hasLostLeader: boolean):
 }
 
 /** Builds the finding for one deployment, ignoring hosts whose version is unknown. */
-function findingOf(deployment: Deployment, defaultFiles: DefaultFiles, hasLostLeader: boolean): Finding[] {
+function findingOf(
+  deployment: Deployment,
+  defaultFiles: DefaultFiles,
+  hasLostLeader: boolean,
+  isUnfinished: boolean,
+): Finding[] {
   const { name, runs, catchingUp, retained, lastRelease, secrets = [] } = deployment;
   // No rollout reaches a host that is waiting for a secret, and that has a finding of its own.
   const waiting = secrets.filter(({ state }) => state === "waiting").flatMap(({ members }) => members);
@@ -123,9 +132,9 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles, hasLostLe
     (finish === undefined
       ? "To finish, repeat the rollout with -skip-current."
       : advise`To finish, run \`${finish}\`.`);
-  // Don't suggest a rollback if all the outdated hosts joined after the rollout. New hosts install the last version
+  // Don't suggest a rollback if all the outdated hosts joined after a complete rollout. New hosts install the last version
   // deployed with `-retain`, which is not always the newest version.
-  const isNewHost = lastRelease?.isSelection === false &&
+  const isNewHost = !isUnfinished && lastRelease?.isSelection === false &&
     others.every(({ way, ageMs }) => way === "catch-up" && ageMs < newest.ageMs);
   const versions = [...new Set(groups.map(({ version }) => `'${version}'`))];
   return [{

@@ -33,8 +33,17 @@ export const RUN_OPTIONAL = ["version", "payload", "files", "failedAgeMs", "hasN
 const RUN_SUMMARY = objectOf(RUN_FIELDS, RUN_OPTIONAL);
 export type RunSummary = Of<typeof RUN_SUMMARY>;
 
+const RUN_PART = objectOf({
+  members: NAMES,
+  way: TRIGGER,
+  by: RUN_FIELDS.by,
+  from: RUN_FIELDS.from,
+  ageMs: described(NUMBER, "The time since the newest of these runs began."),
+  isRestored: described(FLAG, "True if the runs returned the hosts to an earlier version."),
+});
+
 /**
- * A group of hosts with the same version and state. The other fields come from that version's release or, failing that,
+ * A group of hosts with the same version, state and failure. The other fields come from that version's release or, failing that,
  * from the group's newest run that is not a catch-up.
  */
 const RUN_GROUP = objectOf({
@@ -51,7 +60,11 @@ const RUN_GROUP = objectOf({
   ),
   label: LABEL,
   build: described(TEXT, "Only if its set contains a secret: an ID for all sets with the same other files."),
-}, [...RUN_OPTIONAL, "label", "isTakenBack", "areFilesGone", "build"]);
+  parts: described(
+    listOf(RUN_PART),
+    "How the hosts got the version. Only if that differs, or they were rolled back.",
+  ),
+}, [...RUN_OPTIONAL, "label", "isTakenBack", "areFilesGone", "build", "parts"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
 
 /** How a release's rollout ended. `cut` means that the leader restarted and did not resume the rollout. */
@@ -113,7 +126,7 @@ export const DEPLOYED = objectOf({
     NAMES,
     "Only for a single name: the members on which a command is uploading or planning a rollout. Omitted if empty.",
   ),
-  down: described(NAMES, "The failed members."),
+  down: described(NAMES, "The failed members, including those that only other members list."),
   silent: described(NAMES, "The live members that did not answer."),
   older: described(NAMES, "The members that cannot report deployments, such as HashiCorp's agents."),
   cut: described(

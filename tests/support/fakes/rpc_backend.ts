@@ -139,12 +139,13 @@ export class FakeBackend implements RpcBackend {
   stats() {
     return this.statistics;
   }
+  deployed = () => Promise.resolve(NOTHING_DEPLOYED);
+
   readonly deployments = {
     plan: () => Promise.reject(new Error("no members")),
     rollout: () => Promise.resolve(undefined),
     survey: () =>
       Promise.resolve({
-        deployed: () => Promise.resolve(NOTHING_DEPLOYED),
         log: () => Promise.reject(new Error("no run")),
         watch: () => Promise.reject(new Error("no leader")),
         stop: () => Promise.resolve({ leaders: [], killed: [], silent: [], older: [] }),

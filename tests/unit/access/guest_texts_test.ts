@@ -65,6 +65,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     deployments.lastRelease.from deployments.lastRelease.label deployments.lastRelease.failedRun.member
     rollouts.label rollouts.autoRollback.version rollouts.autoRollback.end.summary
     rollouts.autoRollback.end.fault rollouts.sending.lacking.member starting down silent older cut
+    deployments.runs.parts.members deployments.runs.parts.by deployments.runs.parts.from
     deployments.runs.build deployments.secrets.file deployments.secrets.members deployments.secrets.sent.to
     deployments.secrets.sent.by deployments.secrets.sent.from deployments.secrets.sent.version`,
   "retained": `values.name values.payload values.from`,

@@ -1,5 +1,5 @@
-import { equal } from "../../support/assert.ts";
-import { lastLineOf } from "../../../lib/support/last_line.ts";
+import { deepEqual, equal } from "../../support/assert.ts";
+import { lastLineOf, lastLinesOf } from "../../../lib/support/last_line.ts";
 
 function lastLine(output: string, script = "deploy.sh"): string {
   return lastLineOf(new TextEncoder().encode(output), script);
@@ -19,4 +19,10 @@ Deno.test("lastLineOf() hides the arguments of the script", () => {
   const script = "deploy.sh -v --token=s3cr3t 'other secret'";
   equal(lastLine("+ curl -H s3cr3t -v other/x", script), "+ curl -H ... -v .../x");
   equal(lastLine("wrong password hunter2", "curl -u admin:hunter2"), "wrong password ...");
+});
+
+Deno.test("lastLinesOf() keeps the indentation of a traceback, and lastLineOf() drops it", () => {
+  const output = new TextEncoder().encode("Traceback:\n  File a  \n \n\tat\tb\n");
+  deepEqual(lastLinesOf(output, "", 10), ["Traceback:", "  File a", "    at b"]);
+  equal(lastLineOf(output, ""), "at b");
 });
