@@ -47,6 +47,8 @@ export interface HttpServerOptions extends AccessRules {
   readonly metrics?: () => Promise<string>;
   /** Called with the token of a request before the token is checked. It can add the token to `access`. */
   readonly admit?: (token: string) => Promise<void>;
+  /** Returns a more helpful text for an error of the source, if there is one. */
+  readonly explain?: (error: unknown) => string | undefined;
   /** Returns the names of all configured event handlers, for `GET /metrics`. */
   readonly handlerNames?: () => readonly string[];
 }
@@ -149,7 +151,7 @@ export class HttpServer {
       response = await this.#route(request, drop, remote);
     } catch (error) {
       const status = error instanceof HttpError ? error.status : 500;
-      response = jsonResponse({ error: errorText(error) }, status);
+      response = jsonResponse({ error: this.#options.explain?.(error) ?? errorText(error) }, status);
     }
     // `no-transform` stops Deno from compressing answers. Compression would block the agent.
     response.headers.set("cache-control", "no-store, no-transform");

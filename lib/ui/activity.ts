@@ -37,8 +37,8 @@ export interface Activity {
   readonly payload: string;
   /** True for user events that the page knows only from the agents' history, which keeps just names and counts. */
   readonly isRemembered?: true;
-  /** True for a user event that the agent received while it was catching up. It may have been sent much earlier. */
-  readonly mayBeLate?: true;
+  /** Only if the agent was catching up, so that the user event may have been sent much earlier: when it arrived. */
+  readonly lateAtMs?: number;
   /** The members that a sentence is about. */
   readonly subjects?: readonly string[];
 }
@@ -123,8 +123,6 @@ export function withActivity(list: readonly Activity[], next: Activity): readonl
  * history a second before it sends the event.
  */
 export function withReceived(list: readonly Activity[], next: Activity): readonly Activity[] {
-  const isChange = ({ kind }: Activity) =>
-    kind === "join" || kind === "fail" || kind === "leave" || kind === "reap";
   const isTold = (name: string) => {
     const last = list.find((each) => isChange(each) && each.names.includes(name));
     return last?.kind === next.kind && Math.abs(next.atMs - last.atMs) < MERGE_MS;
@@ -141,6 +139,11 @@ export function withReceived(list: readonly Activity[], next: Activity): readonl
 export function membersText({ kind, count, names }: Activity): string {
   if (names.length < NAMES_MAX || count === names.length) return countText(names.length, "member");
   return kind === "update" ? `At least ${countText(names.length, "member")}` : countText(count, "member");
+}
+
+/** True if the entry is about the status of members. */
+export function isChange({ kind }: Activity): boolean {
+  return kind === "join" || kind === "fail" || kind === "leave" || kind === "reap";
 }
 
 export function isMessage({ kind }: Activity): boolean {

@@ -13,8 +13,9 @@ export class RequestError extends Error {
   }
 }
 
-export function hasToken(): boolean {
-  return sessionStorage.getItem(TOKEN) !== null;
+/** @returns "" if the user has entered none. */
+export function storedToken(): string {
+  return sessionStorage.getItem(TOKEN) ?? "";
 }
 
 /** Stores the token until the browser tab is closed. */
@@ -50,7 +51,7 @@ async function request(path: string, signal: AbortSignal | null = null): Promise
 
 /** @throws {RequestError} if a header cannot hold the token, as with curly quotes from a document. */
 function tokenHeaders(): Headers {
-  const token = sessionStorage.getItem(TOKEN);
+  const token = storedToken();
   try {
     return new Headers(token ? { authorization: `Bearer ${token}` } : {});
   } catch {

@@ -6,10 +6,12 @@ import type { Diagnosis, Finding } from "../doctor/finding.ts";
 import type { AgentReport, MemberReport } from "../report/report.ts";
 import type { MemberCoordinate, SourceEvent } from "../http/cluster_source.ts";
 import type { Activity } from "./activity.ts";
+import { doubtOf } from "./agent_start.ts";
 import { untilSilent } from "./agent_watch.ts";
 import { applyChange, keysOf, membersOf } from "./member_list.ts";
 import { TimelineFeed } from "./timeline_feed.ts";
-import { eventStream, get, hasToken, RequestError, setToken } from "./api.ts";
+import { get, RequestError, setToken, storedToken } from "./api.ts";
+import { sharedEvents, StreamHandedOver } from "./shared_events.ts";
 
 /** The connection to the agent. `locked`: the agent requires a token. */
 export type Link = "connecting" | "live" | "lost" | "locked";
@@ -109,7 +111,7 @@ export class ClusterFeed {
       } catch (error) {
         if (signal.aborted) return;
         if (error instanceof RequestError && error.status === 401) {
-          return this.#set({ link: "locked", linkError: hasToken() ? "Invalid token." : "" });
+          return this.#set({ link: "locked", linkError: storedToken() ? "Invalid token." : "" });
         }
         const reason = error instanceof RequestError ? error.message : "the agent is not responding";
         this.#onLost(reason);
@@ -132,17 +134,29 @@ export class ClusterFeed {
     const ended = AbortSignal.any([signal, connection.signal]);
     void untilSilent(ended, () => this.#heardAtMs = Date.now()).then(giveUp);
     try {
-      const events = await eventStream(ended, onHeard);
-      // Request the report after the event stream has begun, so that no change is missed.
-      await this.#load();
-      this.#timeline.onConnected(this.state.self!, ended);
-      this.#showTimeline();
-      void this.check();
-      for await (const { data } of events) this.#onEvent(JSON.parse(data));
+      for (;;) {
+        try {
+          return await this.#receive(ended, onHeard);
+        } catch (error) {
+          if (!(error instanceof StreamHandedOver)) throw error;
+        }
+      }
     } finally {
       clearTimeout(timer);
       // A browser allows only a few connections, so requests to a hung agent must not pile up.
       giveUp();
+    }
+  }
+
+  async #receive(signal: AbortSignal, onHeard: () => void): Promise<void> {
+    const events = (await sharedEvents(signal, onHeard)).getReader();
+    // Request the report after the event stream has begun, so that no change is missed.
+    await this.#load();
+    this.#timeline.onConnected(this.state.self!, signal);
+    this.#showTimeline();
+    void this.check();
+    for (let next = await events.read(); !next.done; next = await events.read()) {
+      this.#onEvent(JSON.parse(next.value));
     }
   }
 
@@ -199,7 +213,7 @@ export class ClusterFeed {
     const signal = AbortSignal.any([this.#connection.signal, AbortSignal.timeout(SILENCE_MS)]);
     const self = await get<AgentReport>("report", signal).catch(() => undefined);
     this.#isReloading = false;
-    if (self !== undefined) this.#set({ self, members: membersOf(self) });
+    if (self !== undefined) this.#onReport(self);
   }
 
   /** Requests new findings if something has broken or recovered. @param troubles describes all that is broken. */
@@ -232,14 +246,14 @@ export class ClusterFeed {
     ]);
     this.#heardAtMs = Date.now();
     this.#agentAheadMs = self.writtenAtMs - Date.now();
-    this.#set({
-      link: "live",
-      linkError: "",
-      self,
-      members: membersOf(self),
-      coordinates,
-    });
+    this.#onReport(self, { link: "live", linkError: "", coordinates });
     this.#refreshAfter(REFRESH_MS + REFRESH_MS_PER_MEMBER * self.members.length);
+  }
+
+  #onReport(self: AgentReport, change: Partial<ClusterState> = {}): void {
+    this.#timeline.onReport(self);
+    this.#set({ ...change, self, members: membersOf(self), activities: this.#timeline.activities });
+    if (doubtOf(self) !== "") this.#refreshAfter(SETTLE_MS + SETTLE_MS_PER_MEMBER * self.members.length);
   }
 
   #showTimeline(): void {

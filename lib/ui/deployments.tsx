@@ -18,6 +18,10 @@ import { Sentence } from "./visible_text.tsx";
 
 /** The number of deployments shown until the user expands the list. */
 const NAMES_MAX = 3;
+/** The same for the rows of one deployment. */
+const ROWS_MAX = 8;
+
+type Row = RunGroup & { readonly isRestored?: boolean };
 
 interface DeploymentsProps extends OnMember {
   readonly survey: Survey;
@@ -31,7 +35,7 @@ export function Deployments(
 ) {
   const rollouts = [
     ...deployed?.rollouts.filter(({ end }) => end === undefined) ?? [],
-    ...failedRollouts(deployed),
+    ...deployed?.rollouts.filter(({ end }) => end?.exitCode === 1) ?? [],
   ];
   const isCalm = ({ runs, lastRelease, secrets }: Deployment) =>
     Number(
@@ -59,7 +63,7 @@ export function Deployments(
         <div class={fault === "" ? "body" : "body is-stale"}>
           {rollouts.map((view) => (
             <Rollout
-              key={view.id}
+              key={`${view.id} ${view.name}`}
               hasBegun={hasBegun(view, deployed)}
               failedRun={failedRunOf(view, deployed)}
               state={outcomeOf(deployed) + deployed.down}
@@ -87,11 +91,6 @@ export function Deployments(
       )}
     </section>
   );
-}
-
-/** The latest rollout of each event, if it failed. */
-export function failedRollouts(deployed: Deployed | undefined): RolloutView[] {
-  return deployed?.rollouts.filter(({ end }) => end?.exitCode === 1) ?? [];
 }
 
 function hasBegun({ name, version }: RolloutView, { deployments }: Deployed): boolean {
@@ -131,6 +130,12 @@ interface VersionsProps extends IsNew, OnMember {
 
 function Versions({ deployment, showsFailedRun, isNew, onMember }: VersionsProps) {
   const { name, runs, retained, withoutRun, lastRelease } = deployment;
+  // Hosts that got a version from different commands each have their own time and leader.
+  const [rows, more] = useFirst(
+    runs.flatMap((run): Row[] => run.parts?.map((part) => ({ ...run, ...part })) ?? [run]),
+    ROWS_MAX,
+    "row",
+  );
   const isUnused = retained !== undefined && !runs.some(({ isRetained }) => isRetained);
   return (
     <article class="versions">
@@ -138,9 +143,7 @@ function Versions({ deployment, showsFailedRun, isNew, onMember }: VersionsProps
         <span class="quiet">Versions of</span> <bdi>{name}</bdi>
       </h3>
       <ul>
-        {runs.map((run) => (
-          <Run key={`${run.state} ${versionText(run)}`} run={run} isNew={isNew} onMember={onMember} />
-        ))}
+        {rows.map((run, index) => <Run key={index} run={run} isNew={isNew} onMember={onMember} />)}
         {showsFailedRun && lastRelease && <TakenBack release={lastRelease} />}
         {isUnused && (
           <li>
@@ -159,6 +162,7 @@ function Versions({ deployment, showsFailedRun, isNew, onMember }: VersionsProps
           </li>
         )}
       </ul>
+      {more}
     </article>
   );
 }
@@ -182,8 +186,8 @@ function TakenBack({ release }: { release: LastRelease }) {
   );
 }
 
-function Run({ run, isNew, onMember }: { run: RunGroup } & IsNew & OnMember) {
-  const { state, members, isRetained } = run;
+function Run({ run, isNew, onMember }: { run: Row } & IsNew & OnMember) {
+  const { state, members, isRetained, isRestored } = run;
   return (
     <li>
       <Icon name={state === "ok" || state === "failed" ? state : "running"} />
@@ -192,6 +196,7 @@ function Run({ run, isNew, onMember }: { run: RunGroup } & IsNew & OnMember) {
         <MemberLinks names={members} onMember={onMember} />
       </p>
       <p class="detail quiet">
+        {isRestored && state === "ok" && "Rolled back to it "}
         <Sentence text={runText(isNew(run.failure) ? run : { ...run, failure: "" })} />
         {isRetained && ". Retained"}
       </p>

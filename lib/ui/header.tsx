@@ -34,12 +34,14 @@ export function Header({ state: { self, link, linkError, lostAtMs } }: { state: 
       )}
       <p class={`connection is-${link}`} role="status">
         <Icon name={link === "live" ? "alive" : link === "lost" ? "failed" : "left"} />{" "}
-        <span title={linkError}>
+        <span>
           {LINK_TEXT[link]}
-          {link === "lost" &&
-            (lostAtMs > 0 ? `, as of ${clockText(lostAtMs, Date.now())}` : `: ${linkError}`)}
+          {link === "lost" && lostAtMs > 0 && `, as of ${clockText(lostAtMs, Date.now())}`}
         </span>
       </p>
+      {link === "lost" && (
+        <p class="reason" role="status">{linkError.replace(/^./, (first) => first.toUpperCase())}</p>
+      )}
     </header>
   );
 }

@@ -1,6 +1,6 @@
 /** Builds a member's history from the agent's report and the events that the dashboard has received. */
 import type { MemberReport } from "../report/report.ts";
-import { type Activity, type ActivityKind, isMessage, MERGE_MS, STATUS_KINDS } from "./activity.ts";
+import { type Activity, type ActivityKind, isChange, isMessage, MERGE_MS, STATUS_KINDS } from "./activity.ts";
 
 export interface HistoryEntry {
   readonly atMs: number;
@@ -15,17 +15,10 @@ const TEXTS: Readonly<Partial<Record<ActivityKind, string>>> = {
   reap: "Removed from the list",
 };
 
-/**
- * Lists what happened to a member, the newest first.
- * @param wasFound true if the member's status time only says when the agent first saw it.
- */
-export function historyOf(
-  member: MemberReport,
-  activities: readonly Activity[],
-  wasFound: boolean,
-): HistoryEntry[] {
+/** Lists what happened to a member, the newest first. */
+export function historyOf(member: MemberReport, activities: readonly Activity[]): HistoryEntry[] {
   const { statusAtMs, udpFailedAtMs, tcpFailedAtMs, tcpError } = member;
-  const lastKind = wasFound ? undefined : STATUS_KINDS[member.status];
+  const lastKind = STATUS_KINDS[member.status];
   const entries: HistoryEntry[] = member.accusers.map(({ name, atMs }) => {
     return { atMs, kind: "warning", text: `Suspected by ${name}` };
   });
@@ -61,8 +54,7 @@ export function withToldCounts(
   activities: readonly Activity[],
 ): MemberReport[] {
   const told = new Map<string, { failures: number; returns: number; isDown: boolean }>();
-  for (const { kind, names } of activities.toReversed()) {
-    if (kind !== "fail" && kind !== "join" && kind !== "leave" && kind !== "reap") continue;
+  for (const { kind, names } of activities.filter(isChange).reverse()) {
     for (const name of names) {
       const { failures = 0, returns = 0, isDown = false } = told.get(name) ?? {};
       told.set(name, {

@@ -1,8 +1,11 @@
 /** The login page, which asks the user for an access token. */
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 
 export function Login({ error, onToken }: { error: string; onToken: (token: string) => void }) {
   const [token, setToken] = useState("");
+  const field = useRef<HTMLInputElement>(null);
+  // `autofocus` works only once for each page load, so not after a wrong token.
+  useEffect(() => field.current!.focus(), []);
   return (
     <main class="login">
       <form
@@ -18,7 +21,7 @@ export function Login({ error, onToken }: { error: string; onToken: (token: stri
           type="password"
           autocomplete="current-password"
           required
-          autofocus
+          ref={field}
           value={token}
           onInput={(event) => setToken(event.currentTarget.value)}
         />

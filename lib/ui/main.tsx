@@ -13,8 +13,9 @@ import type { AgentReport } from "../report/report.ts";
 import { stateOf } from "../report/service_state.ts";
 import { clusterServices } from "../report/services.ts";
 import { useView } from "./address.ts";
+import { doubtOf, withTrueTimes } from "./agent_start.ts";
 import { ClusterFeed, type ClusterState, INITIAL } from "./cluster.ts";
-import { Deployments, failedRollouts } from "./deployments.tsx";
+import { Deployments } from "./deployments.tsx";
 import { faultsOf } from "./faults.ts";
 import { problemsOf } from "./filter.ts";
 import { Findings } from "./findings.tsx";
@@ -29,13 +30,11 @@ import { Members } from "./members.tsx";
 import { usePanelFocus } from "./panel_focus.ts";
 import { Services } from "./services.tsx";
 import { Timeline } from "./timeline.tsx";
-import { hasDeployments, outcomeOf, type Survey, useDeployed } from "./use_deployed.ts";
+import { failureTexts, hasDeployments, outcomeOf, type Survey, useDeployed } from "./use_deployed.ts";
 import { escapeAllText } from "./visible_text.tsx";
 
 /** The interval at which the page updates durations such as `12 min`. */
 const TICK_MS = 10_000;
-/** How long a failed rollout counts as a problem. After that, only what it left broken counts. */
-const FAILURE_MS = 600_000;
 /** The lower parts of the page. A narrow screen shows one at a time. */
 const PANES = ["Members", "Timeline", "Map"] as const;
 /** With up to this many members, the table is only as tall as its rows. */
@@ -69,10 +68,14 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
   const [{ member: selected, status, search }, show] = useView();
   const select = useCallback((member: string) => show({ member }), []);
   const onSearch = (search: string) => show({ search });
-  const members = useMemo(() => withToldCounts(state.members.values(), state.activities), [
-    state.members,
-    state.activities,
-  ]);
+  const members = useMemo(
+    () =>
+      withTrueTimes(state.self!, withToldCounts(state.members.values(), state.activities), state.activities),
+    [
+      state.members,
+      state.activities,
+    ],
+  );
   const survey = useDeployed(state.link === "live", members.length);
   const versions = useMemo(() => hostVersionsOf(survey.deployed), [survey.deployed]);
   const searched = useMemo(
@@ -94,7 +97,7 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
   return (
     <div class={isOld ? "page is-old" : "page"} data-pane={pane}>
       <Header state={state} />
-      <Services {...{ services, search, onSearch }} />
+      <Services {...{ services, search, onSearch }} doubt={doubtOf(state.self!)} />
       {hasDeployments(survey, state.self) && (
         <Deployments {...{ survey, findings, nowMs }} onMember={select} />
       )}
@@ -156,18 +159,19 @@ function useServices(cluster: ClusterFeed, { self, members }: ClusterState, surv
     () => stateOf(clusterServices({ ...self!, members: [...members.values()], failedElsewhere: [] })),
     [self, members],
   );
-  const failed = failedRollouts(survey.deployed).filter(({ ageMs }) => ageMs < FAILURE_MS).map((
-    { name, autoRollback },
-  ) => `The rollout of ${name} failed${autoRollback?.end?.exitCode === 0 ? " and was rolled back" : ""}.`);
-  const troubles = [...problems, ...failed];
+  const troubles = [...problems, ...failureTexts(survey.deployed)];
   useEffect(() => {
     if (survey.atMs > 0 && (services.length > 0 || hasDeployments(survey, self))) void cluster.reloadReport();
   }, [survey.atMs]);
-  useEffect(() => cluster.onTroubles(troubles.join()), [troubles.join()]);
+  const doubt = doubtOf(self!);
+  useEffect(() => cluster.onTroubles(troubles.join() + doubt), [troubles.join(), doubt]);
   const outcome = survey.deployed && outcomeOf(survey.deployed);
   useEffect(() => void (outcome !== undefined && cluster.onDeployed(outcome)), [outcome]);
   // A member's failure comes with an event, which already leads to a new diagnosis.
-  return { services, troubles: [...troubles, ...failedMembersText(self!, members)] };
+  return {
+    services,
+    troubles: [...troubles, ...failedMembersText(self!, members), ...doubt ? [`${doubt}.`] : []],
+  };
 }
 
 function failedMembersText({ restarting = [] }: AgentReport, members: ClusterState["members"]): string[] {

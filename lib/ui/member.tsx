@@ -4,7 +4,6 @@ import type { Finding } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";
 import type { MemberReport } from "../report/report.ts";
 import type { Activity } from "./activity.ts";
-import { wasFoundAlive } from "./agent_start.ts";
 import type { ClusterState } from "./cluster.ts";
 import { faultsOf } from "./faults.ts";
 import { FindingEntry } from "./findings.tsx";
@@ -48,8 +47,6 @@ export function Member({ name, member, versions, findings, cluster, nowMs, onClo
   }, [name]);
   const own = faultsOf(findings.filter(({ members }) => members.includes(name))).groups;
   const activities = useActivities(name, cluster);
-  const seen = cluster.members.get(name);
-  const wasFound = seen !== undefined && wasFoundAlive(cluster.self!, seen);
   return (
     <aside class="member" aria-label={`Member ${name}`} ref={panel} tabIndex={-1} onKeyDown={keepFocusInside}>
       <header>
@@ -66,8 +63,13 @@ export function Member({ name, member, versions, findings, cluster, nowMs, onClo
       )}
       {member === undefined ? <p class="empty">This member is not in the list.</p> : (
         <div class="parts">
-          <Facts member={member} deployed={versionsText(versions)} {...{ wasFound, nowMs }} />
-          <History {...{ member, activities, wasFound, nowMs }} />
+          <Facts
+            member={member}
+            deployed={versionsText(versions)}
+            seenAtMs={cluster.members.get(name)?.statusAtMs ?? 0}
+            nowMs={nowMs}
+          />
+          <History {...{ member, activities, nowMs }} />
         </div>
       )}
     </aside>
@@ -94,12 +96,11 @@ function useActivities(
 
 interface PartProps {
   readonly member: MemberReport;
-  /** True if the member's status time only says when the agent first saw it. */
-  readonly wasFound: boolean;
   readonly nowMs: number;
 }
 
-function Facts({ member, deployed, wasFound, nowMs }: PartProps & { deployed: string }) {
+/** @param seenAtMs when the agent learned of the member's status. */
+function Facts({ member, deployed, seenAtMs, nowMs }: PartProps & { deployed: string; seenAtMs: number }) {
   const { status, statusAtMs, reason, tags } = member;
   const facts: readonly (readonly [title: string, value: string])[] = [
     ["Deployed", deployed],
@@ -120,8 +121,11 @@ function Facts({ member, deployed, wasFound, nowMs }: PartProps & { deployed: st
     <div>
       <p class={`state is-${status}`}>
         <Icon name={status} /> {STATUS_TEXT[status]}
-        {statusAtMs > 0 && (
-          <span class="quiet">for {wasFound && "at least "}{ageText(statusAtMs, nowMs)}</span>
+        {seenAtMs > 0 && (
+          <span class="quiet">
+            for {statusAtMs === 0 && "at least "}
+            {ageText(statusAtMs || seenAtMs, nowMs)}
+          </span>
         )}
       </p>
       {reason !== undefined && (
@@ -152,8 +156,8 @@ function roundTripsOf({ roundTripMs, roundTripMaxMs }: MemberReport): string {
   return roundTripText(roundTripMs) + longest;
 }
 
-function History({ member, activities, wasFound, nowMs }: PartProps & { activities: readonly Activity[] }) {
-  const entries = historyOf(member, activities, wasFound);
+function History({ member, activities, nowMs }: PartProps & { activities: readonly Activity[] }) {
+  const entries = historyOf(member, activities);
   return (
     <div>
       <h3>History</h3>

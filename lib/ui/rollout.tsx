@@ -91,11 +91,14 @@ export function Rollout({ view, hasBegun, failedRun, state, isNew, onMember }: R
   );
 }
 
-/** A rollout's view has only the last line of each host's output, so the failed hosts are requested separately. */
+/** A rollout's view has only the last line of each host's output, so the failed hosts are requested from its leader. */
 function useWholeResults({ from, id, results }: RolloutView): readonly HostResult[] {
   const failed = results.filter(({ status }) => status !== "ok").map(({ member }) => member);
   const path = `failed-hosts?${new URLSearchParams({ leader: from, id: String(id) })}`;
-  const whole = useAnswer<{ results: HostResult[] }>(failed.length > 0 ? path : undefined, failed.join());
+  const whole = useAnswer<{ results: HostResult[] }>(
+    failed.length > 0 && id !== 0 ? path : undefined,
+    failed.join(),
+  );
   return results.map((result) =>
     whole?.results.findLast(({ member, status }) => member === result.member && status === result.status) ??
       result

@@ -32,12 +32,14 @@ const COPY_TEXT = {
 
 interface ServicesProps {
   readonly services: readonly ServiceState[];
+  /** Why the agent may not have heard of a failure yet, or "". */
+  readonly doubt: string;
   readonly search: string;
   readonly onSearch: (search: string) => void;
 }
 
 /** Shows one button per service, worst first. Clicking a button filters the members by that service. */
-export function Services({ services, search, onSearch }: ServicesProps) {
+export function Services({ services, doubt, search, onSearch }: ServicesProps) {
   const sorted = services.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
   const [shown, more] = useFirst(sorted, SHOWN_MAX, "service");
   if (services.length === 0) return null;
@@ -48,17 +50,17 @@ export function Services({ services, search, onSearch }: ServicesProps) {
           <button
             type="button"
             key={service.name}
-            class={`service is-${service.level}`}
+            class={`service is-${service.level}${doubt && service.level === "ok" ? " is-unsure" : ""}`}
             aria-pressed={termsOf(search).includes(SERVICE_TERM + service.name)}
             onClick={() => onSearch(toggleTag(search, SERVICE_TERM + service.name))}
           >
             <span class="head">
-              <Icon name={iconOf(service)} /> <bdi>{service.name}</bdi>{" "}
+              <Icon name={iconOf(service, doubt)} /> <bdi>{service.name}</bdi>{" "}
               <b>{numberText(service.passing)} of {numberText(service.total)}</b>
             </span>
             <Bar service={service} />
             <span class="trouble">
-              <Sentence text={troubleOf(service)} />
+              <Sentence text={troubleOf(service, doubt)} />
             </span>
           </button>
         ))}
@@ -68,13 +70,16 @@ export function Services({ services, search, onSearch }: ServicesProps) {
   );
 }
 
-function iconOf({ level, parts }: ServiceState): IconName {
+function iconOf({ level, parts }: ServiceState, doubt: string): IconName {
+  if (level === "ok" && doubt !== "") return "running";
   const isAtWork = parts.some(({ condition }) => condition === "deploying" || condition === "restarting");
   return level === "reduced" && isAtWork ? "running" : ICONS[level];
 }
 
-function troubleOf({ level, trouble }: ServiceState): string {
-  return level === "down" ? `No healthy copies: ${trouble}` : trouble || "All copies are healthy";
+function troubleOf({ level, trouble }: ServiceState, doubt: string): string {
+  return level === "down"
+    ? `No healthy copies: ${trouble}`
+    : trouble || (doubt ? "May be out of date" : "All copies are healthy");
 }
 
 /** Draws the same copies that the adjacent count includes, so members that left get no segment. */

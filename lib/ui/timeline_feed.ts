@@ -3,8 +3,15 @@ import type { ClusterHistory } from "../history/schema.ts";
 import type { SourceEvent } from "../http/cluster_source.ts";
 import { knownMembers } from "../report/failed_elsewhere.ts";
 import type { AgentReport, MemberReport } from "../report/report.ts";
-import { type Activity, activityOf, rememberedActivities, updatesOf, withReceived } from "./activity.ts";
-import { isCatchingUp, wasFoundAlive } from "./agent_start.ts";
+import {
+  type Activity,
+  activityOf,
+  isChange,
+  rememberedActivities,
+  updatesOf,
+  withReceived,
+} from "./activity.ts";
+import { isCatchingUp, pauseBefore, wasFoundAlive, withTrueTimes } from "./agent_start.ts";
 import { get } from "./api.ts";
 import { type Announced, changeText } from "./member_change.ts";
 import { withHistory } from "./told_history.ts";
@@ -39,13 +46,31 @@ export class TimelineFeed {
     this.#onLoaded = onLoaded;
   }
 
+  /** Call this before {@linkcode onConnected}, and for each later report. */
+  onReport(self: AgentReport): void {
+    const earlier = this.#self as AgentReport | undefined;
+    this.#self = self;
+    const pause = self.standstills.find((each) =>
+      pauseBefore(self, each.atMs) && each.atMs > (earlier?.writtenAtMs ?? Infinity)
+    );
+    if (pause === undefined) return;
+    // After a short pause, the page stays connected, and the missed events arrive before the report.
+    const isLate = ({ atMs }: Activity) =>
+      atMs > earlier!.writtenAtMs && pauseBefore(self, atMs) !== undefined;
+    this.activities = this.activities.map((each) =>
+      each.kind === "event" && isLate(each) ? { ...each, lateAtMs: each.atMs } : each
+    ).filter((each) => !isChange(each) || !isLate(each));
+    this.#merge();
+    this.#askOthers(self.writtenAtMs);
+  }
+
   /** Loads the history, which also covers the time when the page was disconnected. */
   onConnected(self: AgentReport, signal: AbortSignal): void {
     const members = knownMembers(self);
     if (this.#askedAtMs === 0) {
-      this.activities = rememberedActivities(members.filter((member) => !wasFoundAlive(self, member)));
+      const changed = members.filter((member) => !wasFoundAlive(self, member));
+      this.activities = rememberedActivities(withTrueTimes(self, changed, []));
     }
-    this.#self = self;
     this.#signal = signal;
     this.#announced = new Map(members.map((member) => [member.name, member]));
     this.catchUp(self.startedAtMs);
@@ -73,24 +98,29 @@ export class TimelineFeed {
       { ...this.#self, joined: { addresses: [], atMs: this.#metAtMs } },
       event.atMs,
     );
-    if (mayBeOld && (newcomers.length > 0 || event.event === "user")) {
-      // Only the other agents know whether this is news.
-      this.#wantedAtMs = Math.max(this.#wantedAtMs, event.atMs);
-      this.#loadLater();
+    const wasPaused = pauseBefore(this.#self, event.atMs) !== undefined;
+    if (wasPaused || mayBeOld && (newcomers.length > 0 || event.event === "user")) {
+      this.#askOthers(event.atMs);
     }
     if (event.event === "member-update") this.#addUpdates(event.members, event.atMs, members);
-    else if (event.event === "user" && mayBeOld) {
-      this.#add({ ...activityOf(event, this.#nextId()), mayBeLate: true });
+    else if (event.event === "user" && (mayBeOld || wasPaused)) {
+      this.#add({ ...activityOf(event, this.#nextId()), lateAtMs: event.atMs });
       this.#merge();
     } else if (isJoin && mayBeOld) {
       const returned = event.members.filter(({ name }) => !isNew(name));
       if (returned.length > 0) this.#add(activityOf({ ...event, members: returned }, this.#nextId()));
-    } else this.#add(activityOf(event, this.#nextId()));
+    } else if (!wasPaused || event.event === "query") this.#add(activityOf(event, this.#nextId()));
     if (!("members" in event)) return;
     for (const member of event.members) {
       if (event.event === "member-reap") this.#announced.delete(member.name);
       else this.#announced.set(member.name, member);
     }
+  }
+
+  /** Only the other agents know whether something that the agent learned at this time is news. */
+  #askOthers(atMs: number): void {
+    this.#wantedAtMs = Math.max(this.#wantedAtMs, atMs);
+    this.#loadLater();
   }
 
   #addUpdates(

@@ -107,6 +107,7 @@ function subjectsOf(incidents: readonly Incident[]): string[] {
 /** Returns the received user events, and entries for those that the agents have counted but the page has not received. */
 function userEvents(list: readonly Activity[], history: ClusterHistory, nextId: () => number): Activity[] {
   const received = list.filter(({ kind }) => kind === "event").reverse()
+    .map((activity) => ({ ...activity, atMs: activity.lateAtMs ?? activity.atMs }))
     .map((activity) => ({ activity, name: eventName(activity.names[0]!), unmatched: activity.count }));
   const hasName = ({ detail }: Incident) => detail !== OTHER_NAMES;
   // The counts without names come last, because they match the received events of any name.
@@ -126,8 +127,8 @@ function userEvents(list: readonly Activity[], history: ClusterHistory, nextId: 
       if (isNear && (!hasName(event) || own.name === event.about)) match(told, own);
     }
   }
-  // An agent that was down receives the events that it missed when it returns.
-  for (const own of received.filter(({ activity }) => activity.mayBeLate).reverse()) {
+  // An agent that was down or paused receives the events that it missed when it returns.
+  for (const own of received.filter(({ activity }) => activity.lateAtMs).reverse()) {
     const { activity } = own;
     for (const told of counted.toReversed()) {
       const { event } = told;

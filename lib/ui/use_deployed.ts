@@ -16,6 +16,8 @@ const PAUSE_MS_PER_CALL = 10;
 const REST_FACTOR = 5;
 /** The request timeout. The agent takes at most 7 s, even if some members do not respond. */
 const ANSWER_MS = 10_000;
+/** How long a failed rollout counts as a problem. After that, only what it left broken counts. */
+const FAILURE_MS = 600_000;
 const AGENT_TOO_OLD = 501;
 
 /** The last answer of the agent. */
@@ -53,6 +55,17 @@ export function hasDeployments({ deployed, fault }: Survey, self: AgentReport | 
   return deployed.deployments.length + deployed.rollouts.length > 0;
 }
 
+/** One sentence for each event whose last rollout has failed recently. */
+export function failureTexts(deployed: Deployed | undefined): string[] {
+  return (deployed?.rollouts ?? []).flatMap(({ name, ageMs, end, rollback, autoRollback }) => {
+    if (end === undefined || ageMs >= FAILURE_MS) return [];
+    // The hosts record only the automatic rollback, whereas its leader reports the rollout that triggered it.
+    const undone = rollback === "automatic" ? end : autoRollback?.end;
+    if (undone?.exitCode === 0) return `The rollout of ${name} failed and was rolled back.`;
+    return end.exitCode === 1 ? `The ${rollback ? "rollback" : "rollout"} of ${name} failed.` : [];
+  });
+}
+
 /** A text that changes when a rollout begins or ends and when a catch-up ends, but not with each step. */
 export function outcomeOf({ deployments, rollouts }: Deployed): string {
   const running = new Set(rollouts.filter(({ end }) => end === undefined).map(({ name }) => name));
@@ -65,7 +78,9 @@ export function outcomeOf({ deployments, rollouts }: Deployed): string {
       .map(({ version, files, state, members }) => [version, files, state, members.length]),
     secrets?.map(({ file, state, members, sent }) => [file, state, members.length, sent?.isUnfinished]),
   ]);
-  const ends = rollouts.flatMap(({ id, end, autoRollback }) => end ? [id, autoRollback?.end?.exitCode] : []);
+  const ends = rollouts.flatMap(({ id, version, end, autoRollback }) =>
+    end ? [id, version, autoRollback?.end?.exitCode] : []
+  );
   return JSON.stringify([outcomes, ends]);
 }
 

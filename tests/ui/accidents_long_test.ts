@@ -126,6 +126,7 @@ testCluster(
     match(await panelOf(page, "web1"), /Failed 1 time/);
     const { startedAtMs } = JSON.parse(await commandAt(ours, web[1], "status", "-format=json"));
     match(await panelOf(page, "web2"), /Alive ?for at least /);
+    equal(await page.locator(".row", { hasText: "web2" }).locator(".since").innerText(), "\u2013");
     const joins = await page.locator(".member li", { hasText: "Joined" }).locator("time")
       .evaluateAll((times) => times.map(({ dateTime }) => Date.parse(dateTime)));
     deepEqual(joins.filter((atMs) => atMs >= startedAtMs), []);
@@ -135,11 +136,61 @@ testCluster(
   },
 );
 
-testCluster("a hung agent is disconnected until it resumes", async (page, { web }) => {
-  Deno.kill(web[1].pid, "SIGSTOP");
-  await page.getByText(/^Disconnected/).waitFor().finally(() => Deno.kill(web[1].pid, "SIGCONT"));
-  await page.getByText("Live", { exact: true }).waitFor();
-});
+testCluster(
+  "what happens while the page's agent hangs is shown once, at its true time",
+  async (page, { web }, ours) => {
+    Deno.kill(web[1].pid, "SIGSTOP");
+    let resumedMs: number;
+    try {
+      await commandAt(ours, web[2], "event", "missed", "payload");
+      await web[3].kill();
+      await untilStatus(ours, web[2], "web3");
+      await page.getByText(/^Disconnected/).waitFor();
+      // The page treats two sightings within 10 s as one anyway.
+      await new Promise((resolve) => setTimeout(resolve, 12_000));
+      await page.evaluate(() =>
+        new MutationObserver(() => {
+          if (
+            document.querySelector(".page:not(.is-old) .service")?.textContent.includes("are healthy")
+          ) globalThis.wasHealthy = true;
+        }).observe(document.body, { subtree: true, characterData: true, childList: true, attributes: true })
+      );
+    } finally {
+      resumedMs = Date.now();
+      Deno.kill(web[1].pid, "SIGCONT");
+    }
+    await page.locator(".service", { hasText: "2 of 3" }).waitFor();
+    equal(await page.evaluate("globalThis.wasHealthy"), undefined);
+    for (const text of [/web3 failed|members failed: .*web3/, /Event missed/]) {
+      await eventually(`${text} is shown once, before the agent resumed`, PATIENCE_MS, async () => {
+        const times = await timeline(page, text).locator("time").evaluateAll((all) =>
+          all.map(({ dateTime }) => Date.parse(dateTime))
+        );
+        return times.length === 1 && times[0] < resumedMs;
+      }, 500);
+    }
+  },
+);
+
+testCluster(
+  "a failed rollout does not return when the leader of its fix restarts",
+  async (page, { start, web }, ours) => {
+    await commandAt(ours, web[2], "rollout", "-observe=0", "deploy", "v1");
+    await rejects(commandAt(ours, web[2], "rollout", "-observe=0", "deploy", "bad"));
+    await page.locator(".rollout.has-failed").waitFor();
+    await commandAt(ours, web[1], "rollback", "-observe=0", "deploy");
+    await web[3].kill();
+    await untilStatus(ours, web[2], "web3");
+    await web[1].kill();
+    await start(1);
+    await untilStatus(ours, web[1], "web2", "alive");
+    await page.reload();
+    await page.locator(".absent", { hasText: "Down: web3" }).waitFor();
+    await page.locator(".versions li", { hasText: /web1Rolled back to it .* web1/ }).waitFor();
+    await page.locator(".versions li", { hasText: /web2\d.* ago, .* web2/ }).waitFor();
+    equal(await page.locator(".rollout").count(), 0);
+  },
+);
 
 testCluster(
   "rollouts: their output, their end, and advice that the command accepts",
@@ -151,6 +202,7 @@ testCluster(
 
     await rejects(rollOut("bad1"), /To go back, run: serf rollback deploy/);
     await page.locator(".rollout", { hasText: /no module named bad1.*frame 6.*Node\.js v20/ }).waitFor();
+    equal(await page.locator(".rollout samp", { hasText: "frame 6" }).innerText(), "    at frame 6");
     await page.locator(".rollout .advice", { hasText: "To roll back, run serf rollback deploy" }).waitFor();
 
     await rollOut("v2");

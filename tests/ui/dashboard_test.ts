@@ -75,13 +75,30 @@ testDashboard("asks for the token, and reconnects after the agent restarts", asy
       await field.fill("wrong");
       await page.getByRole("button", { name: "Open" }).click();
       await page.getByText("Invalid token").waitFor();
-      await field.fill("sekret");
-      await page.getByRole("button", { name: "Open" }).click();
+      await page.locator("#token:focus").waitFor();
+      await page.keyboard.type("sekret");
+      await page.keyboard.press("Enter");
       await page.getByText("Live", { exact: true }).waitFor();
       await agent.kill();
       await page.getByText("Disconnected").waitFor();
       await start(spec);
       await page.getByText("Live", { exact: true }).waitFor();
+    });
+  });
+  await Deno.remove(config);
+});
+
+testDashboard("says what to do if the agent starts to require a token", async (ours) => {
+  const config = await Deno.makeTempFile({ suffix: ".json" });
+  await Deno.writeTextFile(config, JSON.stringify({ rpc_auth: "sekret" }));
+  const spec = { binary: ours, name: "a", host: `${NETWORK}.31` };
+  await withAgents(async (start) => {
+    const agent = await start(spec);
+    await withDashboard(ours, [`-rpc-addr=${agent.rpc}`], async (page) => {
+      await page.getByText("Live", { exact: true }).waitFor();
+      await agent.kill();
+      await start({ ...spec, args: [`-config-file=${config}`] });
+      await page.getByText("The agent now requires a token. Restart 'serf ui' with").waitFor();
     });
   });
   await Deno.remove(config);

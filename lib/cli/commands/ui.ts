@@ -2,6 +2,7 @@
 import { AccessTokens } from "../../access/access_tokens.ts";
 import { resolveListenAddress } from "../../agent/config/address_choice.ts";
 import { encodeBase64 } from "../../base/base64.ts";
+import { errorText } from "../../base/error_text.ts";
 import { splitHostPort, unixPath, withLoopback } from "../../base/host_port.ts";
 import type { Diagnosis } from "../../doctor/finding.ts";
 import { withAgeWarning } from "../../doctor/unchecked.ts";
@@ -10,6 +11,7 @@ import { RpcSource } from "../../http/rpc_source.ts";
 import { Visitors } from "../../http/visitors.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { RpcClient } from "../../rpc/rpc_client.ts";
+import { RpcErrorText } from "../../rpc/rpc_error.ts";
 import { RELEASE } from "../../version.ts";
 import { type CommandContext, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
@@ -124,6 +126,15 @@ function accessRules(
   return { access: visitors.access, admit: (other) => visitors.admit(other) };
 }
 
+/** A token that a visitor enters would not help, because `serf ui` asks the agent with its own. */
+function tokenAdvice(error: unknown): string | undefined {
+  const text = errorText(error);
+  const what = text.includes(RpcErrorText.authRequired)
+    ? "requires a token"
+    : text.includes(RpcErrorText.invalidToken) && "rejects the token of 'serf ui'";
+  return what ? `The agent now ${what}. Restart 'serf ui' with one of the agent's tokens.` : undefined;
+}
+
 async function startServer(
   source: RpcSource,
   context: CommandContext<Platform>,
@@ -135,6 +146,7 @@ async function startServer(
   return await HttpServer.start(source, platform, {
     ...address,
     ...accessRules(context, token),
+    explain: tokenAdvice,
     names: [splitHostPort(text).host.toLowerCase()],
   });
 }

@@ -107,7 +107,7 @@ Deno.test("withHistory() shows a failed reload, and shows a partition instead of
 });
 
 Deno.test("withHistory() lists an event once if the agent received it late, but keeps a new one with the same name", () => {
-  const late = { ...entry("event", 1), mayBeLate: true };
+  const late = { ...entry("event", 1), lateAtMs: NOW_MS - MINUTE_MS };
   const minutesAgo = (...incidents: Incident[]) =>
     told([late], historyOf(incidents)).map(({ atMs }) => (NOW_MS - atMs) / MINUTE_MS);
   deepEqual(minutesAgo(incident(5, "user-event", "x")), [5]);
