@@ -71,11 +71,10 @@ function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Jud
  * @param all a single failure, or all failures caused by one release, secret or shared dependency.
  */
 function faultFindings(facts: ReportIndex, all: readonly Judged[]): Finding[] {
-  const rank = (fault: Judged) => headlineRun(fault) ? 0 : flaps(fault) ? 2 : 1;
-  const groups = [...Map.groupBy(all.toSorted((a, b) => rank(a) - rank(b)), symptomOf).values()].slice(
-    0,
-    REASONS_MAX,
-  );
+  // A flapping check is passing right now, so it has no error of its own to show.
+  const failing = all.every(flaps) ? all : all.filter((fault) => !flaps(fault));
+  const runsFirst = failing.toSorted((a, b) => Number(!headlineRun(a)) - Number(!headlineRun(b)));
+  const groups = [...Map.groupBy(runsFirst, symptomOf).values()].slice(0, REASONS_MAX);
   const told = new Set(hostsOf(groups.flat()));
   const untold = [...new Set([...hostsOf(all), ...groups[0]![0]!.remedy.members ?? []])]
     .filter((member) => !told.has(member)).sort();
