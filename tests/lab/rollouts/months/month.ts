@@ -30,6 +30,11 @@ const TEAMS = [
   { ...CI, keepsFiles: false },
 ];
 
+/** The zones serve the same traffic, so these teams let a host in another zone count as the spare. */
+function zoneFlags(zone: string): string {
+  return `-tag=zone=^${zone}$ -min-healthy=1`;
+}
+
 export interface MonthResult {
   readonly seed: number;
   readonly verdicts: readonly Verdict[];
@@ -128,7 +133,7 @@ export class Month {
     if (!this.#team.deploysByZone) return await this.#moveTo(version, this.#job(version));
     for (const zone of ZONES) {
       const hosts = this.#hostsIn(zone);
-      const line = this.#rollout(version, `-tag=zone=^${zone}$ -auto-rollback`);
+      const line = this.#rollout(version, `${zoneFlags(zone)} -auto-rollback`);
       if (hosts.length > 0) await this.#run({ line, goal: version, hosts });
     }
     await this.#promote(version);
@@ -155,7 +160,7 @@ export class Month {
     const current = this.#current;
     const { payload, zoneEnvs } = current;
     const zone = zoneEnvs && (canary ? zoneOf(canary.host) : this.#dice.pick(ZONES));
-    const flags = zone ? `-auto-rollback -tag=zone=^${zone}$` : this.#releaseFlags;
+    const flags = zone ? `-auto-rollback ${zoneFlags(zone)}` : this.#releaseFlags;
     const lineFor = (env: string, running = payload) =>
       `rollout ${flags} ${this.#keepFlag} .env=${env} ${NAME} ${running}`;
     const withSecret = (env: string) =>
