@@ -101,8 +101,18 @@ export async function runScriptFor(
     abort.abort(new Error(`ended after its timeout of ${formatGoDuration(timeoutMs)}`));
   });
   const output = new OutputTail(event.type === "query" ? LONG_MESSAGE_BYTES_MAX : OUTPUT_BYTES_MAX);
+  let hasEnded = false;
+  const startTimeout = () => {
+    if (timeoutMs > 0 && !hasEnded) platform.clock.arm(timeout, timeoutMs);
+  };
+  // The wait for a stalled disk must not use up the script's time.
+  const beforeRelease = callbacks.beforeRelease && ((pid: number) => {
+    const ready = callbacks.beforeRelease!(pid);
+    if (ready !== undefined) platform.clock.disarm(timeout);
+    return ready?.then(startTimeout);
+  });
   platform.clock.arm(slow, SLOW_MS);
-  if (timeoutMs > 0) platform.clock.arm(timeout, timeoutMs);
+  startTimeout();
   const fail = (failure: string) =>
     log(LogLevel.error, `agent: Error invoking script '${script}': ${failure}`);
   let failure: string;
@@ -118,7 +128,7 @@ export async function runScriptFor(
       },
       abort: abort.signal,
       onStart: () => callbacks.onSpawned?.(),
-      beforeRelease: callbacks.beforeRelease,
+      beforeRelease,
       onReleased: () => callbacks.onReleased?.(),
       // A handler's own command stays visible, as with HashiCorp's agent.
       isUnlisted: isCondition || isPreparation,
@@ -134,6 +144,7 @@ export async function runScriptFor(
     reportNoResponse(event, errorText(error));
     return { failure: errorText(error), lastLine: "", output, answered: Promise.resolve() };
   } finally {
+    hasEnded = true;
     platform.clock.disarm(slow);
     platform.clock.disarm(timeout);
     watcher.signal?.removeEventListener("abort", onAbort);

@@ -119,6 +119,20 @@ releaseScenario(
   },
 );
 
+releaseScenario(
+  "The wait for a stalled disk doesn't count towards a handler's timeout",
+  unmanaged(1, { timeout: "4s" }),
+  async (fleet, w1) => {
+    await fleet.retain("v1");
+    for (const disk of w1.disks.values()) disk.stall();
+    fleet.world.release("v2", { runMs: 3_000 });
+    await fleet.rollOut("v2");
+    fleet.world.release("v3", HANGS);
+    match((await fleet.finish(fleet.begin("v3"))).output, /ended after its timeout of 4s/);
+    deepEqual(w1.runs.slice(-2).map(({ outcome }) => outcome), ["ok", "aborted"]);
+  },
+);
+
 releaseScenario("A surviving handler doesn't delay another event", [{
   ...unmanaged(1)[0],
   handlers: [DEPLOY, { command: "configure", events: ["user:configure"] }],
