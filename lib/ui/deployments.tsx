@@ -12,7 +12,7 @@ import { MemberLinks, type OnMember } from "./member_links.tsx";
 import { RunOutput } from "./output.tsx";
 import { type IsNew, Rollout } from "./rollout.tsx";
 import { Secrets } from "./secrets.tsx";
-import { outcomeOf, type Survey } from "./use_deployed.ts";
+import { currentRollouts, outcomeOf, type Survey } from "./use_deployed.ts";
 import { useFirst } from "./use_first.tsx";
 import { Sentence } from "./visible_text.tsx";
 
@@ -35,7 +35,7 @@ export function Deployments(
 ) {
   const rollouts = [
     ...deployed?.rollouts.filter(({ end }) => end === undefined) ?? [],
-    ...deployed?.rollouts.filter(({ end }) => end?.exitCode === 1) ?? [],
+    ...currentRollouts(deployed).filter(({ end }) => end?.exitCode === 1),
   ];
   const isCalm = ({ runs, lastRelease, secrets }: Deployment) =>
     Number(

@@ -5,6 +5,7 @@
  */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Deployed } from "../deploy/model/inventory.ts";
+import type { RolloutView } from "../deploy/model/progress.ts";
 import type { AgentReport } from "../report/report.ts";
 import { get, RequestError } from "./api.ts";
 
@@ -55,9 +56,22 @@ export function hasDeployments({ deployed, fault }: Survey, self: AgentReport | 
   return deployed.deployments.length + deployed.rollouts.length > 0;
 }
 
+/**
+ * The rollouts that still matter. The hosts keep their record of a rollout indefinitely, so this omits one that later
+ * events or catch-ups have put right.
+ */
+export function currentRollouts(deployed: Deployed | undefined): RolloutView[] {
+  return deployed?.rollouts.filter((view) => {
+    const runs = deployed.deployments.find(({ name }) => name === view.name)?.runs ?? [];
+    const isReplaced = runs.length > 0 &&
+      runs.every(({ state, way, ageMs }) => state === "ok" && way !== "rollout" && ageMs < view.ageMs);
+    return !(view.id === 0 && view.end !== undefined && isReplaced);
+  }) ?? [];
+}
+
 /** One sentence for each event whose last rollout has failed recently. */
 export function failureTexts(deployed: Deployed | undefined): string[] {
-  return (deployed?.rollouts ?? []).flatMap(({ name, ageMs, end, rollback, autoRollback }) => {
+  return currentRollouts(deployed).flatMap(({ name, ageMs, end, rollback, autoRollback }) => {
     if (end === undefined || ageMs >= FAILURE_MS) return [];
     // The hosts record only the automatic rollback, whereas its leader reports the rollout that triggered it.
     const undone = rollback === "automatic" ? end : autoRollback?.end;

@@ -1,7 +1,7 @@
 /** The dashboard, the doctor and `serf rollout -watch` agree on an event's last rollout, and on who runs what. */
 import { guestView } from "../../../lib/base/guest_view.ts";
 import { DEPLOYED } from "../../../lib/deploy/model/inventory.ts";
-import { failureTexts } from "../../../lib/ui/use_deployed.ts";
+import { currentRollouts, failureTexts } from "../../../lib/ui/use_deployed.ts";
 import { CONFIGURE, DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { webHosts } from "./fleets.ts";
@@ -63,6 +63,28 @@ releaseScenario(
     await fleet.attempt("v2", "-auto-rollback");
     await restart(world, lb);
     deepEqual(failureTexts(await survey(world, w1)), ["The rollout of deploy failed and was rolled back."]);
+  },
+);
+
+releaseScenario(
+  "The page drops a recorded rollout once an event has succeeded on all hosts",
+  webHosts(2),
+  async (fleet, w1) => {
+    const { world, lb } = fleet;
+    const shownAfterEvent = async (version) => {
+      await world.run(lb, `event deploy ${version}`);
+      await world.pass(60_000);
+      const deployed = await survey(world, w1);
+      deepEqual(briefs(deployed), ["deploy v2 lb 1"]);
+      return [currentRollouts(deployed).length, failureTexts(deployed)];
+    };
+    await fleet.rollOut("v1");
+    world.release("v2", { handler: "fails" });
+    await fleet.attempt("v2");
+    await restart(world, lb);
+    world.release("v3", { handler: "fails", hosts: ["w2"] });
+    deepEqual(await shownAfterEvent("v3"), [1, ["The rollout of deploy failed."]]);
+    deepEqual(await shownAfterEvent("v4"), [0, []]);
   },
 );
 
