@@ -12,7 +12,7 @@
  * operations, and the third random ones of up to eight. Both print the shortest `--examples` of each kind of violation.
  * The fourth plays random sequences on groups of hosts with their own secrets. tests/lab/rollouts/secrets has their
  * notation and their checker. To see one, pass it as in the first command; it begins with `hosts`. With `--released`,
- * these sequences run on the last release.
+ * these sequences, and any that you pass, run on the last release.
  *
  * `--save FILE` appends each verdict to the file and skips sequences that are already in it, so a run can be resumed.
  * `--summary` only reads that file. `--family` chooses `plain`, `retained`, `files`, `retained-files` or `groups`. With
@@ -66,6 +66,7 @@ async function show(sequence: string): Promise<boolean> {
   }
   const { violations } = await runTrial([sequence], {
     hosts: values.hosts.split(" "),
+    ...old,
     ignoresAdvice: true,
     onAct(act, found) {
       console.log(

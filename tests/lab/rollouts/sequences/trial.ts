@@ -1,4 +1,5 @@
 /** Plays one sequence of operations before the judge. */
+import type { Executable } from "../world/program.ts";
 import type { Violation } from "../secrets/checker.ts";
 import { type Act, adviceOf, type HostState, isRefused } from "./act.ts";
 import { Judge } from "./invariants.ts";
@@ -18,6 +19,8 @@ export interface Verdict {
 }
 
 export interface TrialOptions {
+  /** A released version to run in place of this one. */
+  readonly old?: Executable;
   readonly hosts?: readonly string[];
   /** Ends the sequence after an operation that changes nothing, because a shorter sequence has the same future. */
   readonly endsWhenIdle?: boolean;
@@ -28,7 +31,9 @@ export interface TrialOptions {
 
 export async function runTrial(operations: readonly string[], options: TrialOptions = {}): Promise<Verdict> {
   const parts = operations.map(parseSequence);
-  const player = await new Player(options.hosts ?? ["a", "b"], parts.flat()).start();
+  const player = new Player(options.hosts ?? ["a", "b"], parts.flat());
+  for (const host of options.old ? player.world.hosts : []) host.installOld(options.old!);
+  await player.start();
   const judge = new Judge();
   const violations: Violation[] = [];
   const play = async (step: Step) => {
