@@ -95,8 +95,10 @@ export class RandomRun {
   }
 
   async #disturb(): Promise<void> {
-    if (this.world.hosts[0]!.spec.isUnmanaged) await this.#playRestart();
-    const hasIncident = this.#dice.oneIn(4);
+    const { isUnmanaged } = this.world.hosts[0]!.spec;
+    if (isUnmanaged) await this.#playRestart();
+    // An incident needs a quiet fleet, and a restart can leave hosts down or a handler hanging.
+    const hasIncident = this.#dice.oneIn(4) && !isUnmanaged;
     if (hasIncident) await this.#playIncident();
     for (let step = 0; step < (hasIncident ? STEPS / 4 : STEPS); step++) {
       await this.#act(this.#dice.pick(this.world.hosts));

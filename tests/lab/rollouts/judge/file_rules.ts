@@ -126,13 +126,16 @@ export class FileRules {
     const successes = world.runs.filter(({ handler, outcome, endMs }) =>
       handler.files && outcome === "ok" && endMs <= run.startMs
     );
-    // A new host has nothing to keep if the command selects only it, if it has not joined yet, or if no other agent is
-    // running.
+    // A new host has nothing to keep if the command selects only it, if it has not joined yet, or if every other agent
+    // is down, or has been paused since the host was built.
     const builtMs = run.host.buildsMs.findLast((ms) => ms <= run.startMs)!;
     const isNewHost = !successes.some(({ host, endMs }) => host === run.host && endMs >= builtMs);
     const isAlone = build.command.values("node").length > 0 ||
       build.command.startMs - builtMs < GOSSIP_MS ||
-      world.hosts.every((host) => host === run.host || !host.up.at(build.command.startMs));
+      world.hosts.every((host) =>
+        host === run.host || !host.up.at(build.command.startMs) ||
+        host.troubled.totalMs(builtMs, build.command.startMs) === build.command.startMs - builtMs
+      );
     const hasNoBase = codeOf(run).size === build.files.size && isAlone && isNewHost;
     expect(
       hasNoBase || successes.length === 0 || [...successes, ...this.#unprovenBases(run, build)].some(fits),
