@@ -29,6 +29,8 @@ export const SEND = objectOf({
   /** Sends are ordered by `rank`, and then by `stamp`. Both are the stamp of the turn, but an edit keeps the rank. */
   rank: NUMBER,
   stamp: NUMBER,
+  /** Stamps that are compared ahead of `stamp`. They keep an edit below another one that other hosts still use. */
+  place: listOf(NUMBER),
   /** The stamp at which its command was requested. For a release, that is also the stamp of the release. */
   requested: NUMBER,
   /** What the command changed: a host's version, only secrets, or nothing. */
@@ -44,7 +46,7 @@ export const SEND = objectOf({
   undone: listOf(SELECTOR),
   /** True if it was derived from a stored set. */
   isMigrated: FLAG,
-}, ["cameWith", "isMigrated"]);
+}, ["place", "cameWith", "isMigrated"]);
 export type Send = Of<typeof SEND>;
 
 /** The key of a secret that a host does not get. */
@@ -115,7 +117,13 @@ export function hashesIn({ nodes = [], hashed }: Selector): string[] {
 
 /** Sorts oldest first. The ID decides between the two sides of a partition. */
 export function byRank(a: Send, b: Send): number {
-  return a.rank - b.rank || a.stamp - b.stamp || Number(a.id > b.id) - Number(a.id < b.id);
+  return a.rank - b.rank || byPlace(a, b) || Number(a.id > b.id) - Number(a.id < b.id);
+}
+
+/** Orders sends of the same rank, like words in a dictionary. */
+export function byPlace(...pair: [Pick<Send, "place" | "stamp">, Pick<Send, "place" | "stamp">]): number {
+  const [a, b] = pair.map(({ place = [], stamp }) => [...place, stamp]) as [number[], number[]];
+  return a.map((stamp, i) => stamp - (b[i] ?? stamp)).find((gap) => gap !== 0) ?? a.length - b.length;
 }
 
 /** Combines what two members know about the same send. */

@@ -1,6 +1,6 @@
 /** Decides what a rollout adds to the list of sends, and refuses one that would give a host the wrong secret. Pure. */
 import { ENV_FILE } from "../../app_contract/file_names.ts";
-import { byRank, DROPPED, isByName, selectorKey, type Send, withId } from "../model/sends.ts";
+import { byPlace, byRank, DROPPED, isByName, selectorKey, type Send, withId } from "../model/sends.ts";
 import { keyIn, lastSuccess, type Recipient, Secrets, selects } from "./choice.ts";
 
 /** A send whose `kind` is not decided yet. */
@@ -81,6 +81,19 @@ export function sharedWith(
     hosts: hosts.map(({ name }) => name),
     isUnfinished: own?.isOk === false && last!.isOk,
   };
+}
+
+/** An edit takes the place of a send. If a rollback undid an earlier edit on only some hosts, the others keep that one. */
+export function editOf(secrets: Secrets, edited: Send, draft: Draft): Draft {
+  const { file, to, rank, undone } = edited;
+  const edit = { ...draft, to, rank, undone, ...edited.place && { place: edited.place } };
+  const used = new Set(selectedBy(secrets, to).flatMap((host) => secrets.confirmedSendOf(host, file) ?? []));
+  const passed = [...used].filter((send) =>
+    send.rank === rank && send.key !== edited.key && byPlace(send, edited) > 0 && byPlace(edit, send) > 0
+  );
+  if (passed.length === 0) return edit;
+  const length = 1 + Math.max(...passed.map(({ place = [] }) => place.length));
+  return { ...edit, place: Array.from({ length }, (_, i) => edited.place?.[i] ?? edited.stamp) };
 }
 
 function selectedBy({ hosts }: Secrets, to: Send["to"]): Recipient[] {
