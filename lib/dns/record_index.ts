@@ -50,17 +50,16 @@ export class RecordIndex {
   }
 
   /**
-   * Removes all records of some members. Goes through the records of a name only once, however many members it loses.
-   * @param records equal to the ones that were added for these members.
+   * Starts to remove some members. Goes through the records of a name only once, however many members it loses.
+   * @returns a function to call with each record that was added for these members, before anything else is added.
    */
-  remove(records: readonly NamedRecord[]): void {
-    const members = new Set(records.map(([, { host }]) => host.member));
+  removalOf(members: ReadonlySet<string>): (record: NamedRecord) => void {
     const filtered = new Set<readonly ZoneRecord[]>();
-    for (const [name, record] of records) {
+    return ([name, record]) => {
       this.#tally(name, record, -1);
       const byName = this.#mapOf(name, record.type);
       const all = byName.get(name);
-      if (all === undefined || filtered.has(all)) continue;
+      if (all === undefined || filtered.has(all)) return;
       const rest = all.filter(({ host }) => !members.has(host.member));
       if (rest.length === 0) {
         byName.delete(name);
@@ -69,7 +68,7 @@ export class RecordIndex {
         byName.set(name, rest);
         filtered.add(rest);
       }
-    }
+    };
   }
 
   #mapOf(name: string, type: number): Map<string, ZoneRecord[]> {

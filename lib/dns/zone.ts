@@ -34,6 +34,8 @@ export class Zone {
   readonly #live = new RecordIndex();
   readonly #failing = new RecordIndex();
   #revision = -1;
+  /** The unfinished update. Starting over at each step would take quadratic time. */
+  #update: Generator<number, void> | undefined = undefined;
   /** The number of live members for which the zone has no room. */
   leftOut = 0;
 
@@ -49,37 +51,46 @@ export class Zone {
    * @returns false if changes remain. The zone must not be read in that state.
    */
   refresh(recordsMax = Infinity): boolean {
-    const serf = this.#serf;
-    if (this.#revision === serf.membersRevision) return true;
     let budget = recordsMax;
-    const outdated: ReturnType<typeof recordsOf>[] = [];
-    for (const [name, indexed] of this.#members) {
-      if (budget <= 0) break;
-      if (serf.member(name)?.revision === indexed.revision) continue;
-      this.#members.delete(name);
-      const records = recordsOf(indexed);
-      outdated.push(records);
-      budget -= records.live.length + records.failing.length;
+    while (this.#revision !== this.#serf.membersRevision) {
+      if (budget <= 0) return false;
+      const { done, value } = (this.#update ??= this.#applyChanges()).next();
+      if (done) this.#update = undefined;
+      else budget -= value;
     }
-    this.#live.remove(outdated.flatMap(({ live }) => live));
-    this.#failing.remove(outdated.flatMap(({ failing }) => failing));
+    return true;
+  }
+
+  /** Yields the number of records after each member. Whatever changes meanwhile is left to the next call. */
+  *#applyChanges(): Generator<number, void> {
+    const serf = this.#serf;
+    const { membersRevision } = serf;
+    const outdated = this.#members.values()
+      .filter(({ name, revision }) => serf.member(name)?.revision !== revision).toArray();
+    const names = new Set(outdated.map(({ name }) => name));
+    const [removeLive, removeFailing] = [this.#live.removalOf(names), this.#failing.removalOf(names)];
+    for (const indexed of outdated) {
+      const { live, failing } = recordsOf(indexed);
+      this.#members.delete(indexed.name);
+      live.forEach(removeLive);
+      failing.forEach(removeFailing);
+      yield live.length + failing.length;
+    }
     this.leftOut = 0;
     for (const member of serf.members()) {
-      if (budget <= 0) return false;
       if (member.status !== MemberStatus.alive || this.#members.has(member.name)) continue;
       if (BRANCHES.size + this.#live.size + this.#failing.size >= this.#entriesMax) {
         this.leftOut++;
         continue;
       }
-      const records = recordsOf(member);
+      const { live, failing } = recordsOf(member);
       const { name, ip, meta, revision } = member;
       this.#members.set(name, { name, ip, meta, revision });
-      for (const record of records.live) this.#live.add(record);
-      for (const record of records.failing) this.#failing.add(record);
-      budget -= records.live.length + records.failing.length;
+      for (const record of live) this.#live.add(record);
+      for (const record of failing) this.#failing.add(record);
+      yield live.length + failing.length;
     }
-    this.#revision = serf.membersRevision;
-    return true;
+    this.#revision = membersRevision;
   }
 
   /** True if the agent knows no live member but itself. */

@@ -22,7 +22,7 @@ const COPY = { service: "web", value: "8080", state: "passing", weight: DEFAULT_
 
 interface Crowd extends AsyncDisposable {
   readonly agent: RunningAgent;
-  /** Announces all members again, in this state. */
+  /** Announces all members again, in this state. Their `version` tag follows the incarnation. */
   announce(state: NodeStatus, incarnation: number): Promise<void>;
 }
 
@@ -60,9 +60,17 @@ export const FIRST_QUERY_GROUP: Group = {
     limited("longest pause during the first DNS query, 10000 members with 23 tags", "ms", 100),
     limited("time until it is answered", "ms", 5_000),
     limited("memory for the DNS index", "MiB", 100),
+    limited("longest pause during the next query, after all members have changed a tag", "ms", 100),
+    limited("time until that one is answered", "ms", 8_000),
   ],
   open: (side) => {
-    const meters = sharedMeters(() => runFirstQuery(side), ["pauseMs", "answerMs", "addedMib"]);
+    const meters = sharedMeters(() => runFirstQuery(side), [
+      "pauseMs",
+      "answerMs",
+      "addedMib",
+      "nextPauseMs",
+      "nextAnswerMs",
+    ]);
     return Promise.resolve({ meters, close: () => Promise.resolve() });
   },
 };
@@ -91,12 +99,20 @@ async function requestCpuMs({ pid, spec }: RunningAgent, path: string): Promise<
   return (await cpuMicros(pid) - before) / REQUESTS / 1_000;
 }
 
-/** The pause is the longest wait for the reply to a trivial RPC request. */
 async function runFirstQuery(side: Side) {
   await using crowd = await startCrowd(side, 10_000, 23);
   const { pid, spec: { host } } = crowd.agent;
-  using client = await PlainClient.connect(host);
   const before = await memoryKib(pid);
+  const first = await timeQuery(host);
+  const addedMib = ((await memoryKib(pid)).anonymous - before.anonymous) / 1_024;
+  await crowd.announce(NodeStatus.alive, 2);
+  const next = await timeQuery(host);
+  return { ...first, addedMib, nextPauseMs: next.pauseMs, nextAnswerMs: next.answerMs };
+}
+
+/** The pause is the longest wait for the reply to a trivial RPC request. */
+async function timeQuery(host: string): Promise<{ pauseMs: number; answerMs: number }> {
+  using client = await PlainClient.connect(host);
   const startMs = performance.now();
   let answerMs: number | undefined;
   const query = encodeQuery(`${memberAt(1, 0).node}.node.serf`);
@@ -110,7 +126,7 @@ async function runFirstQuery(side: Side) {
     await sleep(2);
   }
   if ((await reply)?.answers.length !== 1) throw new Error("the DNS query has no answer");
-  return { pauseMs, answerMs, addedMib: ((await memoryKib(pid)).anonymous - before.anonymous) / 1_024 };
+  return { pauseMs, answerMs };
 }
 
 async function startCrowd(side: Side, size: number, tagCount: number): Promise<Crowd> {
@@ -120,14 +136,21 @@ async function startCrowd(side: Side, size: number, tagCount: number): Promise<C
     `-http-addr=${host}:${HTTP_PORT}`,
     `-dns-addr=${host}:${DNS_PORT}`,
   ]);
-  const metaOf = (index: number) => {
-    const tags = Array.from({ length: tagCount - 1 }, (_, i) => [`key${i}`, `value-${index}-${i}`] as const);
-    return encodeMeta(new Map([[COPY.service, COPY.value], ...tags]), 5, [COPY]);
+  const metaOf = (index: number, incarnation: number) => {
+    const tags = Array.from({ length: tagCount - 2 }, (_, i) => [`key${i}`, `value-${index}-${i}`] as const);
+    return encodeMeta(new Map([[COPY.service, COPY.value], ["version", `v${incarnation}`], ...tags]), 5, [
+      COPY,
+    ]);
   };
   const crowd: Crowd = {
     agent,
     async announce(state, incarnation) {
-      await injectMembers(host, size, responder.port, (i) => ({ meta: metaOf(i), state, incarnation }));
+      await injectMembers(
+        host,
+        size,
+        responder.port,
+        (i) => ({ meta: metaOf(i, incarnation), state, incarnation }),
+      );
       await sleep(SETTLE_MS);
     },
     async [Symbol.asyncDispose]() {

@@ -293,6 +293,8 @@ Deno.test("dns: after any sequence of member changes, the answers match those of
     fc.constantFrom("127.0.0.1", "127.0.0.2", "::1"),
     tags,
     fc.constantFrom("alive", "failed", null),
+    // A small budget leaves the update unfinished until after the next change.
+    fc.constantFrom(0, 1, 8, 20, Infinity),
   );
   const names = ["a", "b", "a.b", "a.a.b", "80.a", "_a", "7f000001"]
     .flatMap((name) =>
@@ -302,14 +304,14 @@ Deno.test("dns: after any sequence of member changes, the answers match those of
     fc.property(fc.array(change), (changes) => {
       const members = new FakeMembers();
       const old = serve(members);
-      for (const [name, ip, tags, status] of changes) {
+      for (const [name, ip, tags, status, budget] of changes) {
         if (status === null) members.erase(name);
         else members.set(name, ip, tags, status);
-        old.zone.refresh();
+        old.zone.refresh(budget);
       }
       const fresh = serve(members);
       for (const name of names) equal(old.find(name, "ANY"), fresh.find(name, "ANY"), name);
     }),
-    { numRuns: 40 },
+    { numRuns: 200 },
   );
 });
