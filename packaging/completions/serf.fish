@@ -32,7 +32,7 @@ complete -c serf -n '__fish_seen_subcommand_from agent' -o keyring-file -r -F -d
 complete -c serf -n '__fish_seen_subcommand_from agent' -o join -x -d 'The IP address or DNS name of a member to join at startup, such as 10.0.0.1 or web1.example.com:7946. If the agent can\'t join any member, it exits. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from agent' -o replay -d 'Also run event handlers for recent user events (see \'serf event\') that were sent before this node joined.'
 complete -c serf -n '__fish_seen_subcommand_from agent' -o retry-join -x -d 'Works like -join, except that the agent keeps running and retries until it has joined. Use this option if all your hosts might boot at the same time. An address can be a DNS name, including an SRV name such as \'_serf._tcp.example.com\'. On each attempt, the agent resolves the name again and contacts all the resulting addresses. May be repeated.'
-complete -c serf -n '__fish_seen_subcommand_from agent' -o retry-interval -x -d 'The time between -retry-join attempts. The minimum is 1s.'
+complete -c serf -n '__fish_seen_subcommand_from agent' -o retry-interval -x -d 'The longest time between -retry-join attempts, which back off exponentially from 1s. The minimum is 1s.'
 complete -c serf -n '__fish_seen_subcommand_from agent' -o retry-max -x -d 'The retry limit for -retry-join. If every attempt fails, the agent exits. 0 means no limit.'
 complete -c serf -n '__fish_seen_subcommand_from agent' -o discover -x -d 'A name for the cluster. Agents with the same cluster name use mDNS to find and join each other on the local network.'
 complete -c serf -n '__fish_seen_subcommand_from agent' -o mdns-iface -x -d 'The network interface for mDNS. The default is the interface set with -iface.'

@@ -32,14 +32,17 @@ export const JOINING = {
       "restart. If false, the agent tries its snapshot only once, and retries its join addresses and the " +
       "addresses found by mDNS only when it has no live peers.",
   ),
-  retryIntervalMs: option({
-    key: "retry_interval",
-    flag: "retry-interval",
-    hint: "=30s",
-    type: "duration",
-    default: 30_000,
-    since: "0.9.4",
-  }, "The time between -retry-join attempts. The minimum is 1s."),
+  retryIntervalMs: option(
+    {
+      key: "retry_interval",
+      flag: "retry-interval",
+      hint: "=30s",
+      type: "duration",
+      default: 30_000,
+      since: "0.9.4",
+    },
+    "The longest time between -retry-join attempts, which back off exponentially from 1s. The minimum is 1s.",
+  ),
   retryMaxAttempts: option({
     key: "retry_max_attempts",
     flag: "retry-max",

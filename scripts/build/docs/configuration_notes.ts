@@ -63,7 +63,8 @@ export const OPTION_TEXTS: Readonly<Record<string, string>> = {
   startJoin:
     "The addresses of agents to join at startup. Each is an IP address or a DNS name, such as `10.0.0.1` " +
     "or `web1.example.com:7946`. If the agent can't join any of them, it exits.",
-  retryIntervalMs: "The time between `retry_join` attempts. The minimum is 1s.",
+  retryIntervalMs:
+    "The longest time between `retry_join` attempts, which back off exponentially from 1s. The minimum is 1s.",
   retryMaxAttempts:
     "The maximum number of retries for `retry_join`. If every attempt fails, the agent exits. 0 means no " +
     "limit.",
