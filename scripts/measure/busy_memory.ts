@@ -7,7 +7,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { parseArgs } from "node:util";
-import { commandAt, RunningAgent, sleep } from "../../tests/lab/agents.ts";
+import { runCommand, RunningAgent, sleep } from "../../tests/lab/agents.ts";
 import { ROOT } from "../support/root.ts";
 import { numbered } from "./bench/bus.ts";
 import { BenchCluster } from "./bench/cluster.ts";
@@ -56,7 +56,17 @@ async function sendEvents(): Promise<Memory[]> {
 async function deployAndChurn(minute: number): Promise<void> {
   await Deno.writeFile(`${directory}/app`, randomBytes(FILE_BYTES));
   const flags = ["-retain", "-observe=0", `-file=${directory}/app`];
-  await commandAt(binary, leader, "rollout", ...flags, "deploy", `v${minute}`);
+  const result = await runCommand(binary, [
+    "rollout",
+    `-rpc-addr=${leader.rpc}`,
+    ...flags,
+    "deploy",
+    `v${minute}`,
+  ]);
+  // The exit code is 2 while a killed member is listed.
+  if (result.code === 1) {
+    console.log(`The rollout in minute ${minute} failed: ${result.stdout}${result.stderr}`);
+  }
   for (const [i, signal] of (["SIGINT", "SIGKILL"] as const).entries()) {
     const host = `127.${1 + i}.${minute >> 8}.${minute & 255}`;
     const args = [key, `-join=${leader.spec.host}`];

@@ -26,7 +26,7 @@ Deno.test({
         const reachAll = () =>
           eventually("all tabs show an event", PATIENCE_MS, async () => {
             const name = `news-${++lTime}-`;
-            source.emit({ event: "user", atMs: Date.now(), name, payload: "", lTime });
+            source.emit({ event: "user", atMs: lTime, name, payload: "", lTime });
             const entries = context.pages().map((page) => page.locator(".timeline li", { hasText: name }));
             const texts = await Promise.all(
               entries.map((entry) => entry.first().textContent({ timeout: 5_000 }).catch(() => null)),
