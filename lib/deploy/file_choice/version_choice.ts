@@ -133,10 +133,11 @@ export class VersionChoice {
       runs.slice(-1).find((run) => run.state !== "ok" && !run.isTakenBack)
     )
       .filter(({ files }) => present.every((base) => base.files !== files));
-    const bases = [...present, ...earlier, ...failed];
+    const bases = [...present, ...earlier];
     return await this.#keepFrom(
       bases.length > 0 ? bases : this.#versionsElsewhere(),
       (files) => this.#differentFilesText(files, [...present, ...failed], earlier),
+      failed,
     );
   }
 
@@ -159,15 +160,21 @@ export class VersionChoice {
     );
   }
 
-  async #keepFrom(bases: readonly Present[], refusalOf: (files: string[]) => string): Promise<ChosenVersion> {
+  /** @param failed versions that may lack a kept file, but must not have another copy of it. */
+  async #keepFrom(
+    bases: readonly Present[],
+    refusalOf: (files: string[]) => string,
+    failed: readonly Present[] = [],
+  ): Promise<ChosenVersion> {
     const { settings, named, dropped } = this.#command;
-    const lists = await Promise.all(bases.map((base) => this.#listOf(base)));
+    const lists = await Promise.all([...bases, ...failed].map((base) => this.#listOf(base)));
     const all = lists.flatMap((list) => list ? namesIn(list) : []);
     this.#checkDropped(all);
     const kept = this.#codeIn(all).filter((file) => !named.includes(file) && !dropped.includes(file));
-    const differing = kept.filter((file) =>
-      new Set(lists.map((list) => list && contentOf(list, file))).size > 1
-    );
+    const differing = kept.filter((file) => {
+      const contents = lists.map((list) => list && contentOf(list, file));
+      return new Set(contents.filter((content, i) => i < bases.length || content !== undefined)).size > 1;
+    });
     if (differing.length > 0) throw new Error(refusalOf(differing.sort()));
     if (bases.length === 0 && settings.namedFiles.length === 0) {
       throw new Error("The targets have no version to keep files from. Pass the files with -file");
