@@ -7,6 +7,8 @@ import { printableLine } from "../base/printable.ts";
 import { CommandFailure } from "./command.ts";
 import type { ParsedFlags } from "./flags.ts";
 
+const SURROGATE_PAIRS = /[\ud800-\udbff][\udc00-\udfff]/g;
+
 /** Reads the `-format` flag. @throws {CommandFailure} `Encoding error: Invalid output format "xml"`. */
 export function readFormat(flags: ParsedFlags): "text" | "json" {
   const format = flags.text("format") ?? "text";
@@ -56,10 +58,5 @@ export function nameCell(name: string): string {
 }
 
 function codePoints(text: string): number {
-  let count = text.length;
-  for (let i = 0; i + 1 < text.length; i++) {
-    const unit = text.charCodeAt(i);
-    if (unit >= 0xd800 && unit < 0xdc00) count--;
-  }
-  return count;
+  return text.length - (text.match(SURROGATE_PAIRS)?.length ?? 0);
 }

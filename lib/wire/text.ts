@@ -46,9 +46,8 @@ export function decodeText(bytes: Uint8Array, start: number, end: number): strin
     if (other !== "" && ++displaced > internTable.length >> 1) growInternTable();
     internTable[slot ^ 1] = known;
   }
-  // For short texts, this is faster than a call of TextDecoder.
-  internTable[slot] = String.fromCharCode(...bytes.subarray(start, end));
-  return internTable[slot];
+  // For short texts, this is faster than TextDecoder, and than spreading the bytes, which runs an iterator.
+  return internTable[slot] = Reflect.apply(String.fromCharCode, undefined, bytes.subarray(start, end));
 }
 
 /**

@@ -73,8 +73,10 @@ export default defineCommand({
 
 function membersText(members: readonly RpcMember[], detailed: boolean): string {
   return columnize(members.map((member) => {
-    const tags = Array.from(member.tags, ([key, value]) => `${key}=${value}`).join(",");
-    const row = `${nameCell(member.name)}|${addressText(member)}|${member.status}|${tags}`;
+    // This code runs unoptimized, where an iterator would cost more than the rest of the row.
+    const tags: string[] = [];
+    member.tags.forEach((value, key) => tags.push(`${key}=${value}`));
+    const row = `${nameCell(member.name)}|${addressText(member)}|${member.status}|${tags.join(",")}`;
     if (!detailed) return row;
     const { delegateCur, delegateMin, delegateMax } = member;
     return `${row}|Protocol Version: ${delegateCur}|Available Protocol Range: [${delegateMin}, ${delegateMax}]`;
