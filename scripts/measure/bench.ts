@@ -15,7 +15,7 @@ import { MEMBER_GROUP, REST_GROUP, SIZE_GROUP, START_GROUP } from "./bench/footp
 import { IDLE_GROUP } from "./bench/idle_cases.ts";
 import { IN_USE_GROUP } from "./bench/in_use_case.ts";
 import { FIRST_QUERY_GROUP, reportGroup } from "./bench/large_cluster_cases.ts";
-import { LOW_RATE_GROUP } from "./bench/low_rate_cases.ts";
+import { LOW_RATE_GROUP, WARM_GROUP } from "./bench/low_rate_cases.ts";
 import { ROLLOUT_MEMORY_GROUP } from "./bench/rollout_memory_case.ts";
 import { type Group, measureGroup } from "./bench/meter.ts";
 import { READY_GROUP } from "./bench/ready_case.ts";
@@ -50,6 +50,7 @@ const GROUPS: readonly Group[] = [
   REPAIR_GROUP,
   TRAFFIC_GROUP,
   CROWD_GROUP,
+  WARM_GROUP,
 ];
 /** The groups that run only if `--only` gives their exact name. They compare against another version of this program. */
 const VERSION_GROUPS: readonly Group[] = [WARM_FLOOD_GROUP, ROLLOUT_MEMORY_GROUP, IN_USE_GROUP];

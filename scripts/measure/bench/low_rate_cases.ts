@@ -1,12 +1,12 @@
 /**
- * Measures a newly started agent's CPU time per request at an ordinary rate. Each request then wakes the process, and
- * runs code that V8 has not optimized yet. agent_cases.ts measures the same requests under load.
+ * Measures an agent's CPU time per request at an ordinary rate. Each request then wakes the process. In a new agent, it
+ * also runs code that V8 has not optimized yet. agent_cases.ts measures the same requests under load.
  */
 import { type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { numbered } from "./bus.ts";
 import { BenchCluster } from "./cluster.ts";
 import { cpuPerOperation } from "./measure.ts";
-import { type Effort, figure, type Group, type Side } from "./meter.ts";
+import { type Effort, figure, type Group, sharedMeters, type Side } from "./meter.ts";
 import { KEY, KEY_FLAG, sealedPing } from "./ping_flood.ts";
 import { PlainClient } from "./plain_client.ts";
 import { LIKE_PEER } from "./table.ts";
@@ -46,6 +46,43 @@ export const LOW_RATE_GROUP: Group = {
     }),
 };
 
+/** Both programs run at the same time, because each round takes five minutes. */
+export const WARM_GROUP: Group = {
+  name: "warm-agent",
+  roles: ["ours", "peer"],
+  figures: [
+    figure("CPU for `event`, 20 a second, first minute", "us", LIKE_PEER),
+    figure("the same, fourth and fifth minute", "us", LIKE_PEER),
+  ],
+  open: (side, effort) => {
+    const result = cpuByMinute(side, effort);
+    const meters = sharedMeters(() => result, ["first", "steady"]);
+    return Promise.resolve({ meters, close: () => result.then(() => {}) });
+  },
+};
+
+async function cpuByMinute(side: Side, { scale }: Effort): Promise<{ first: number; steady: number }> {
+  const cluster = await BenchCluster.start(side, 1);
+  const { pid } = cluster.agents[0]!;
+  try {
+    using sender = await eventSender(cluster.agents[0]!);
+    const measure = (minutes: number) => measureSender(pid, sender, minutes * 60_000 / GAP_MS, scale);
+    await sleep(STARTUP_MS * scale);
+    const first = await measure(1);
+    await measure(2);
+    return { first, steady: await measure(2) };
+  } finally {
+    await cluster.stop();
+  }
+}
+
+function measureSender(pid: number, sender: Sender, requests: number, scale: number): Promise<number> {
+  const count = requests * scale;
+  return cpuPerOperation(pid, count, async () => {
+    for (let i = 1; i <= count; i++) await Promise.all([sender.send(i), sleep(GAP_MS)]);
+  }, IDLE_MS * scale);
+}
+
 async function cpuPerRequest(
   side: Side,
   { scale }: Effort,
@@ -55,13 +92,10 @@ async function cpuPerRequest(
 ): Promise<number> {
   const cluster = await BenchCluster.start(side, size, args);
   const agent = cluster.agents[0]!;
-  const count = REQUESTS * scale;
   try {
     using sender = await connect(agent);
     await sleep(STARTUP_MS * scale);
-    return await cpuPerOperation(agent.pid, count, async () => {
-      for (let i = 1; i <= count; i++) await Promise.all([sender.send(i), sleep(GAP_MS)]);
-    }, IDLE_MS * scale);
+    return await measureSender(agent.pid, sender, REQUESTS, scale);
   } finally {
     await cluster.stop();
   }
