@@ -47,8 +47,6 @@ export interface Host {
   /** Undefined if the member's name is not a valid host name. */
   readonly hostName: string | undefined;
   readonly addressName: string;
-  /** The values of its tags, as labels. */
-  readonly values: readonly string[];
 }
 
 /** A record without its name. All names of a member's address share one, which saves much memory. */
@@ -72,13 +70,18 @@ export interface Reading {
   readonly values: readonly string[];
 }
 
-/**
- * All records for a member, plus the records for its failing copies. Skips names that are too long or have an empty
- * label.
- */
+export interface MemberNames {
+  readonly live: readonly NamedRecord[];
+  /** The records for its failing copies. */
+  readonly failing: readonly NamedRecord[];
+  /** The values of its tags, as labels. */
+  readonly values: readonly string[];
+}
+
+/** All records for a member. Skips names that are too long or have an empty label. */
 export function recordsOf(
   { name, ip: announced, meta }: Pick<MemberRecord, "name" | "ip" | "meta">,
-): { live: NamedRecord[]; failing: NamedRecord[] } {
+): MemberNames {
   const tags = decodeTags(meta);
   const copies = readCopies(meta) ?? [];
   const ip = isV4Mapped(announced) ? announced.subarray(12) : announced;
@@ -86,7 +89,7 @@ export function recordsOf(
   const hostName = HOST_NAME.test(nodeName) ? nodeName : undefined;
   const addressName = `${Array.from(ip, (byte) => byte.toString(16).padStart(2, "0")).join("")}.addr`;
   const values = [...tags.values()].map(labelsOf);
-  const host = { member: name, ip, hostName, addressName, values };
+  const host = { member: name, ip, hostName, addressName };
   const type = ip.length === 4 ? RecordType.A : RecordType.AAAA;
   const address: ZoneRecord = { type, host, port: 0, weight: DEFAULT_WEIGHT };
   const add = (records: NamedRecord[], name: string, record: ZoneRecord) => {
@@ -116,7 +119,7 @@ export function recordsOf(
   for (const { state, service, value } of copies) {
     if (state === "failing") addService(failing, service, value);
   }
-  return { live, failing };
+  return { live, failing, values };
 }
 
 /**

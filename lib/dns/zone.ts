@@ -7,7 +7,7 @@ import { NodeStatus } from "../memberlist/state/node_state.ts";
 import { MemberStatus } from "../serf/members/member.ts";
 import type { MemberRecord } from "../serf/members/member_table.ts";
 import type { Serf } from "../serf/serf.ts";
-import { BRANCHES, type Host, readingsOf, recordsOf, type ZoneRecord } from "./names.ts";
+import { BRANCHES, type Host, type MemberNames, readingsOf, recordsOf, type ZoneRecord } from "./names.ts";
 import { RecordType } from "./query.ts";
 import { RecordIndex, TYPES } from "./record_index.ts";
 
@@ -24,13 +24,17 @@ export interface Found {
   readonly isWeighted: boolean;
 }
 
+type Indexed = Pick<MemberRecord, "name" | "ip" | "meta" | "revision"> & Pick<MemberNames, "values">;
+
+const NO_NAMES: MemberNames = { live: [], failing: [], values: [] };
+
 /** An index of the member list. It changes only in {@linkcode refresh}, and only for the members that have changed. */
 export class Zone {
   readonly #serf: Serf;
   readonly #random: Random;
   readonly #entriesMax: number;
   /** Each live member as it was when it was indexed. Keeping its records instead would double the memory. */
-  readonly #members = new Map<string, Pick<MemberRecord, "name" | "ip" | "meta" | "revision">>();
+  readonly #members = new Map<string, Indexed>();
   readonly #live = new RecordIndex();
   readonly #failing = new RecordIndex();
   #revision = -1;
@@ -65,32 +69,39 @@ export class Zone {
   *#applyChanges(): Generator<number, void> {
     const serf = this.#serf;
     const { membersRevision } = serf;
-    const outdated = this.#members.values()
-      .filter(({ name, revision }) => serf.member(name)?.revision !== revision).toArray();
-    const names = new Set(outdated.map(({ name }) => name));
-    const [removeLive, removeFailing] = [this.#live.removalOf(names), this.#failing.removalOf(names)];
-    for (const indexed of outdated) {
-      const { live, failing } = recordsOf(indexed);
-      this.#members.delete(indexed.name);
-      live.forEach(removeLive);
-      failing.forEach(removeFailing);
-      yield live.length + failing.length;
+    for (const { name, revision } of this.#members.values()) {
+      const member = serf.member(name);
+      if (member?.revision === revision) continue;
+      yield this.#index(name, member?.status === MemberStatus.alive && this.#hasRoom ? member : undefined);
     }
+    this.#live.compact();
+    this.#failing.compact();
     this.leftOut = 0;
     for (const member of serf.members()) {
       if (member.status !== MemberStatus.alive || this.#members.has(member.name)) continue;
-      if (BRANCHES.size + this.#live.size + this.#failing.size >= this.#entriesMax) {
-        this.leftOut++;
-        continue;
-      }
-      const { live, failing } = recordsOf(member);
-      const { name, ip, meta, revision } = member;
-      this.#members.set(name, { name, ip, meta, revision });
-      for (const record of live) this.#live.add(record);
-      for (const record of failing) this.#failing.add(record);
-      yield live.length + failing.length;
+      if (this.#hasRoom) yield this.#index(member.name, member);
+      else this.leftOut++;
     }
     this.#revision = membersRevision;
+  }
+
+  get #hasRoom(): boolean {
+    return BRANCHES.size + this.#live.size + this.#failing.size < this.#entriesMax;
+  }
+
+  /** Adds, updates or removes a member. @returns the number of its old and new records. */
+  #index(name: string, member: MemberRecord | undefined): number {
+    const indexed = this.#members.get(name);
+    const before = indexed ? recordsOf(indexed) : NO_NAMES;
+    const after = member ? recordsOf(member) : NO_NAMES;
+    this.#live.replace(before.live, after.live);
+    this.#failing.replace(before.failing, after.failing);
+    if (member === undefined) this.#members.delete(name);
+    else {
+      const { ip, meta, revision } = member;
+      this.#members.set(name, { name, ip, meta, revision, values: after.values });
+    }
+    return before.live.length + before.failing.length + after.live.length + after.failing.length;
   }
 
   /** True if the agent knows no live member but itself. */
@@ -105,8 +116,8 @@ export class Zone {
   find(name: string, type: number, fallsBack: boolean): Found | undefined {
     const records = this.#live.get(name, type);
     if (records.length > 0) return { records, isWeighted: this.#live.isWeighted(name) };
-    const found = findIn(this.#live, name, type) ??
-      (fallsBack ? findIn(this.#failing, name, type) : undefined);
+    const found = this.#findIn(this.#live, name, type) ??
+      (fallsBack ? this.#findIn(this.#failing, name, type) : undefined);
     const exists = BRANCHES.has(name) || this.#live.has(name) || fallsBack && this.#failing.has(name);
     return found ?? (exists ? { records, isWeighted: false } : undefined);
   }
@@ -136,20 +147,21 @@ export class Zone {
     }
     if (!isAnyTrusted) records.every(take);
   }
-}
 
-/** Uses the first reading that has records of any type, so that A and SRV queries return the same members. */
-function findIn(index: RecordIndex, name: string, wanted: number): Found | undefined {
-  for (const { addressName, serviceName, values } of readingsOf(name)) {
-    const isSelected = ({ host }: ZoneRecord) => values.every((value) => host.values.includes(value));
-    const all = (type: number) => index.get(type === RecordType.SRV ? serviceName : addressName, type);
-    const first = TYPES.find((type) => all(type).some(isSelected));
-    if (first === undefined) continue;
-    const records = all(wanted === RecordType.ANY ? first : wanted);
-    return {
-      records: values.length === 0 ? records : records.filter(isSelected),
-      isWeighted: index.isWeighted(serviceName),
-    };
+  /** Uses the first reading that has records of any type, so that A and SRV queries return the same members. */
+  #findIn(index: RecordIndex, name: string, wanted: number): Found | undefined {
+    for (const { addressName, serviceName, values } of readingsOf(name)) {
+      const isSelected = ({ host }: ZoneRecord) =>
+        values.every((value) => this.#members.get(host.member)!.values.includes(value));
+      const all = (type: number) => index.get(type === RecordType.SRV ? serviceName : addressName, type);
+      const first = TYPES.find((type) => all(type).some(isSelected));
+      if (first === undefined) continue;
+      const records = all(wanted === RecordType.ANY ? first : wanted);
+      return {
+        records: values.length === 0 ? records : records.filter(isSelected),
+        isWeighted: index.isWeighted(serviceName),
+      };
+    }
+    return undefined;
   }
-  return undefined;
 }

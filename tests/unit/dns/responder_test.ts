@@ -287,14 +287,19 @@ Deno.test("dns: a full zone leaves out new members, and takes them in when there
 
 Deno.test("dns: after any sequence of member changes, the answers match those of a newly started server", async () => {
   const word = fc.constantFrom("a", "A", "b", "a.b", "80", "");
-  const tags = fc.dictionary(fc.constantFrom("a", "b", "a.b", "role"), word);
+  const tags = fc.dictionary(
+    fc.constantFrom("a", "A", "b", "a.b", "role"),
+    fc.oneof(word, fc.constantFrom("81", "80,81")),
+  );
   const change = fc.tuple(
     word,
     fc.constantFrom("127.0.0.1", "127.0.0.2", "::1"),
     tags,
-    fc.constantFrom("alive", "failed", null),
+    fc.constantFrom("alive", "alive", "failed", null),
     // A small budget leaves the update unfinished until after the next change.
     fc.constantFrom(0, 1, 8, 20, Infinity),
+    // With this many others like it, a name has a long list of records.
+    fc.constantFrom(0, 0, 3, 12),
   );
   const names = ["a", "b", "a.b", "a.a.b", "80.a", "_a", "7f000001"]
     .flatMap((name) =>
@@ -304,14 +309,16 @@ Deno.test("dns: after any sequence of member changes, the answers match those of
     fc.property(fc.array(change), (changes) => {
       const members = new FakeMembers();
       const old = serve(members);
-      for (const [name, ip, tags, status, budget] of changes) {
-        if (status === null) members.erase(name);
-        else members.set(name, ip, tags, status);
+      for (const [name, ip, tags, status, budget, others] of changes) {
+        for (const each of [name, ...Array.from({ length: others }, (_, i) => `other${i}`)]) {
+          if (status === null) members.erase(each);
+          else members.set(each, ip, tags, status);
+        }
         old.zone.refresh(budget);
       }
       const fresh = serve(members);
       for (const name of names) equal(old.find(name, "ANY"), fresh.find(name, "ANY"), name);
     }),
-    { numRuns: 200 },
+    { numRuns: 300 },
   );
 });
