@@ -11,8 +11,8 @@
  * For packets, the additional authenticated data is the label. For streams, it is the five bytes `0a | length` followed
  * by the label. Keys of 16, 24 or 32 bytes select AES-128, AES-192 or AES-256. See protocol.md A.7.
  *
- * Encryption uses node:crypto. A custom implementation would save 3 to 5 microseconds per packet, but its key-dependent
- * table lookups would create a timing side channel.
+ * Encryption uses node:crypto. @noble/ciphers is two to three times slower until V8 has optimized it, and then no more
+ * than 15 % faster on small packets. Its key-dependent table lookups would also create a timing side channel.
  */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { assert } from "../base/assert.ts";
