@@ -14,9 +14,6 @@ const STEP_QUERIES = 64;
  * would fill a shorter pause, and Deno reads no socket if the next timer is already due.
  */
 const INDEX_PAUSE_MS = 5;
-/** A slow step suggests that a full collection is running. Its steps fill the usual pause, so let it finish. */
-const SLOW_STEP_MS = 15;
-const LONG_PAUSE_MS = 30;
 const QUERY_PAUSE_MS = 1;
 
 export class ZoneLoader {
@@ -38,12 +35,9 @@ export class ZoneLoader {
   /** Updates the zone if that takes only one step. @returns true if a query can be answered now. */
   tryLoad(): boolean {
     if (this.#isBehind) return false;
-    const startMs = this.#clock.nowMs();
-    if (this.#zone.refresh(STEP_RECORDS)) return true;
-    this.#isBehind = true;
-    const isSlow = this.#clock.nowMs() - startMs > SLOW_STEP_MS;
-    this.#clock.arm(this.#timer, isSlow ? LONG_PAUSE_MS : INDEX_PAUSE_MS);
-    return false;
+    this.#isBehind = !this.#zone.refresh(STEP_RECORDS);
+    if (this.#isBehind) this.#clock.arm(this.#timer, INDEX_PAUSE_MS);
+    return !this.#isBehind;
   }
 
   /** Calls `onCurrent` once the zone is current, or at {@linkcode close}. Use it after `tryLoad` has returned false. */
