@@ -14,7 +14,7 @@ import { DROPPED, type SecretCopy } from "../model/sends.ts";
 import { groupByVersion, identityOf } from "../model/version_identity.ts";
 import { groupsText, lastRunOf, quoted } from "../rollback/history.ts";
 import { keyIn, type Secrets, selects } from "../secrets/choice.ts";
-import { type Draft, editOf, isRepeat, sendsOf, sharedWith } from "../secrets/new_sends.ts";
+import { type Draft, editsOf, isRepeat, sendsOf, sharedWith } from "../secrets/new_sends.ts";
 import { type Command, namesVersion } from "./command.ts";
 import { checkGroups, checkPayload, checkPromotion, checkUnlisted } from "./refusals.ts";
 import { VersionChoice } from "./version_choice.ts";
@@ -144,7 +144,7 @@ export class FileChoice {
     const { sends, hosts } = this.#sharedWith(secrets);
     // Hosts that have no `.env` yet get one by the command's own selector.
     const hasAll = hosts.every((member) => sends.some(({ to }) => selects(to, secrets.hosts.get(member)!)));
-    return hasAll ? sends.map((send) => editOf(secrets, send, draft)) : [draft];
+    return hasAll ? editsOf(secrets, sends, draft) : [draft];
   }
 
   /** @throws {Error} if this host has missed a secret, or if the secret has changed since the first call. */

@@ -90,10 +90,10 @@ export function contentKey(content: string): string {
 
 /** Hosts that derive the same send from their stored sets arrive at the same ID. */
 export function withId(send: Omit<Send, "id">): Send {
-  const { file, key, to, rank, stamp } = send;
+  const { file, key, to, rank, stamp, place = [] } = send;
   return {
     ...send,
-    id: `${stamp}-${shortHash(JSON.stringify([file, key.split(".")[0], rank, selectorKey(to)]))}`,
+    id: `${stamp}-${shortHash(JSON.stringify([file, key.split(".")[0], rank, selectorKey(to), ...place]))}`,
   };
 }
 

@@ -83,17 +83,23 @@ export function sharedWith(
   };
 }
 
-/** An edit takes the place of a send. If a rollback undid an earlier edit on only some hosts, the others keep that one. */
-export function editOf(secrets: Secrets, edited: Send, draft: Draft): Draft {
-  const { file, to, rank, undone } = edited;
-  const edit = { ...draft, to, rank, undone, ...edited.place && { place: edited.place } };
-  const used = new Set(selectedBy(secrets, to).flatMap((host) => secrets.confirmedSendOf(host, file) ?? []));
-  const passed = [...used].filter((send) =>
-    send.rank === rank && send.key !== edited.key && byPlace(send, edited) > 0 && byPlace(edit, send) > 0
+/**
+ * An edit takes the place of each send. If a rollback undid an earlier edit on only some hosts, the others keep that
+ * one, so the new edit sorts below it.
+ */
+export function editsOf(secrets: Secrets, sends: readonly Send[], draft: Draft): Draft[] {
+  const confirmed = [...secrets.hosts.values()].flatMap((host) =>
+    secrets.confirmedSendOf(host, draft.file) ?? []
   );
-  if (passed.length === 0) return edit;
-  const length = 1 + Math.max(...passed.map(({ place = [] }) => place.length));
-  return { ...edit, place: Array.from({ length }, (_, i) => edited.place?.[i] ?? edited.stamp) };
+  const inUse = Map.groupBy(new Set([...sends, ...confirmed]), ({ rank }) => rank);
+  return sends.map((edited) => {
+    const { to, rank, undone, place } = edited;
+    const edit = { ...draft, to, rank, undone, ...place && { place } };
+    const passed = inUse.get(rank)!.filter((send) => byPlace(send, edited) > 0 && byPlace(edit, send) > 0);
+    if (passed.length === 0) return edit;
+    const length = 1 + Math.max(...passed.map((send) => send.place?.length ?? 0));
+    return { ...edit, place: Array.from({ length }, (_, i) => place?.[i] ?? edited.stamp) };
+  });
 }
 
 function selectedBy({ hosts }: Secrets, to: Send["to"]): Recipient[] {
