@@ -1,5 +1,6 @@
 /** Chooses the address to bind and the address to advertise. See network.md. */
 import { Address, ipText, isV4Mapped, joinHostPort, parseIp, toV4Mapped } from "../../base/address.ts";
+import { compareLists } from "../../base/compare_lists.ts";
 import { attempt } from "../../base/attempt.ts";
 import { lacksPort, parsePort, splitHostPort } from "../../base/host_port.ts";
 import type { InterfaceAddress, Platform } from "../../platform/platform.ts";
@@ -307,17 +308,12 @@ function inOrder(
     if (ip === undefined) return [];
     const kind = entry.prefixLength === 8 * ip.length ? 2 : isContainerBridge(entry) ? 1 : 0;
     return [{ ...entry, ip, rank: [place, ip.length, kind, entry.prefixLength] }];
-  }).sort((a, b) => compareRanks(a.rank, b.rank));
+  }).sort((a, b) => compareLists(a.rank, b.rank));
 }
 
 /** Formats an address as `host:port`, with brackets around an IPv6 address. */
 export function hostPortText(endpoint: HostPort): string {
   return joinHostPort(endpoint.host, endpoint.port);
-}
-
-function compareRanks(a: readonly number[], b: readonly number[]): number {
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;
-  return 0;
 }
 
 function normal(host: string): string {

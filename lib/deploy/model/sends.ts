@@ -2,6 +2,7 @@
  * Defines _sends_. A send records that one command sent one secret to some hosts. Facts about a send only accumulate,
  * so members can merge their lists in any order. secrets/choice.ts derives each host's secrets from the list.
  */
+import { compareLists } from "../../base/compare_lists.ts";
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { FILE_SET, isFileName } from "../../transfer/file_set.ts";
 import { isBefore } from "../../version.ts";
@@ -120,10 +121,9 @@ export function byRank(a: Send, b: Send): number {
   return a.rank - b.rank || byPlace(a, b) || Number(a.id > b.id) - Number(a.id < b.id);
 }
 
-/** Orders sends of the same rank, like words in a dictionary. */
-export function byPlace(...pair: [Pick<Send, "place" | "stamp">, Pick<Send, "place" | "stamp">]): number {
-  const [a, b] = pair.map(({ place = [], stamp }) => [...place, stamp]) as [number[], number[]];
-  return a.map((stamp, i) => stamp - (b[i] ?? stamp)).find((gap) => gap !== 0) ?? a.length - b.length;
+/** Orders sends of the same rank. */
+export function byPlace(a: Pick<Send, "place" | "stamp">, b: Pick<Send, "place" | "stamp">): number {
+  return compareLists([...a.place ?? [], a.stamp], [...b.place ?? [], b.stamp]);
 }
 
 /** Combines what two members know about the same send. */
