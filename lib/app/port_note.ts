@@ -1,4 +1,5 @@
 /** Explains why a process that is running refuses connections, based on the kernel's tables of TCP sockets. */
+import { ipText } from "../base/address.ts";
 import { listNames } from "../base/human_text.ts";
 import type { Platform } from "../platform/platform.ts";
 import { outputOf } from "./shell.ts";
@@ -64,8 +65,7 @@ export function portNote(
 
 /** @param hex consists of little-endian 32-bit words. */
 function addressText(hex: string): string {
-  const bytes = hex.match(/.{8}/g)!.flatMap((word) => word.match(/../g)!.reverse());
-  const isIpv4 = /^(?:0{16}FFFF0000)?.{8}$/.test(hex);
-  if (isIpv4) return bytes.slice(-4).map((byte) => parseInt(byte, 16)).join(".");
-  return new URL(`http://[${bytes.join("").match(/.{4}/g)!.join(":")}]`).hostname;
+  const pairs = hex.match(/.{8}/g)!.flatMap((word) => word.match(/../g)!.reverse());
+  const text = ipText(Uint8Array.from(pairs, (pair) => parseInt(pair, 16)));
+  return text.includes(":") ? `[${text}]` : text;
 }
