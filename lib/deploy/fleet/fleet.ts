@@ -54,7 +54,7 @@ export class Fleet implements LeaseChannel {
   readonly facts = new Map<string, HostFacts>();
   /** The result of the last {@linkcode findMembers}. */
   members: SelectedMembers = { all: [], selected: [], targets: [], outside: [], warnings: [] };
-  /** Includes {@linkcode unlisted} hosts, and those of earlier plans, because a run can change its host's tags. */
+  /** The hosts that any plan has selected, even {@linkcode unlisted} ones. A run can change its host's tags. */
   readonly everSelected = new Set<string>();
   /** The result of the last {@linkcode askSecrets}. Undefined if no target takes files. */
   inquiry: Inquiry | undefined = undefined;

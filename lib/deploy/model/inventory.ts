@@ -126,7 +126,7 @@ export const DEPLOYED = objectOf({
     NAMES,
     "Only for a single name: the members on which a command is uploading or planning a rollout. Omitted if empty.",
   ),
-  down: described(NAMES, "The failed members, including those that only other members list."),
+  down: described(NAMES, "The failed members, even if this agent knows of them only from its peers."),
   silent: described(NAMES, "The live members that did not answer."),
   older: described(NAMES, "The members that cannot report deployments, such as HashiCorp's agents."),
   cut: described(

@@ -11,7 +11,7 @@ import type { Snapshot } from "./snapshot.ts";
 /** The number of partners in a snapshot. Failed ones come first. */
 const PARTNERS_MAX = 64;
 
-/** The tags that a member has while all its services are serving, apart from those that an operator has drained. */
+/** The tags that a member has when its health checks pass. Omits the services that an operator has drained. */
 export function intendedTags(
   { tags, copies = [] }: Pick<MemberRecord, "tags" | "copies">,
 ): Map<string, string> {

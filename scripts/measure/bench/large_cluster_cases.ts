@@ -61,7 +61,7 @@ export const FIRST_QUERY_GROUP: Group = {
     limited("time until it is answered", "ms", 5_000),
     limited("memory for the DNS index", "MiB", 100),
     limited("longest pause during the next query, after all members have changed a tag", "ms", 100),
-    limited("time until that one is answered", "ms", 8_000),
+    limited("time until the next query is answered", "ms", 8_000),
   ],
   open: (side) => {
     const meters = sharedMeters(() => runFirstQuery(side), [
