@@ -150,7 +150,8 @@ async function showLarge(page: Page, source: ExampleSource): Promise<void> {
   Object.assign(deployed.deployments[0]!, { secrets });
   await load(page, { ...deployed, silent: [text] });
   // About 2,000 calls for each poll make the page pause for 20 s.
-  equal(await requestsIn(page, 50_000), 2);
+  equal(await requestsIn(page, 15_000), 0);
+  equal(await requestsIn(page, 10_000), 1);
   await page.getByRole("button", { name: "Show more hosts" }).click();
   await shows(page, /^[^\u202e]*<img src=x>[^\u202e]*and 968 other hosts[^\u202e]*$/);
   equal(await page.locator("img").count(), 0);
@@ -178,6 +179,10 @@ async function load(page: Page, deployed: Deployed): Promise<void> {
   }, 20);
 }
 
+/**
+ * Advance the clock by less than 35 s in all after each load. After that long a silence, the page drops its event
+ * stream, and reconnecting takes real time.
+ */
 async function requestsIn(page: Page, durationMs: number): Promise<number> {
   await page.evaluate("requests = 0");
   await page.clock.runFor(durationMs);
