@@ -192,6 +192,10 @@ function* leavesHostChanged(act: Act, order: Order, past: Past): Findings {
   for (const [host, { isWorking, version: had }] of liveHosts(act.before)) {
     const has = act.after.get(host)!.version;
     if (!isWorking || had === undefined || earlierTexts(host, act, order, past).includes(has!.text)) continue;
+    // A new secret also brings a host that is behind to the retained version, which its rollback leaves in place.
+    const isCatchUp = order.env !== undefined && act.retainedBefore === has!.payload &&
+      past.succeeded.has(has!.text, host) && past.rankOf(had) < past.rankOf(has!);
+    if (isCatchUp) continue;
     yield `${host} had ${had.text}, and is left with ${has!.text}`;
   }
 }
@@ -207,7 +211,7 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
   // A canary is undone together with the rollout, so it does not count.
   const lastKeptOn = (host: string) =>
     past.workedOn(host).findLast((each) => !past.takenOff.has(each.text, host) && !isCanary(each))?.text;
-  for (const { host, version: { text } } of partsOf(act).back) {
+  for (const { host, version: { text, payload } } of partsOf(act).back) {
     if (earlierTexts(host, act, order, past).includes(text) && act.before.get(host)!.isWorking) continue;
     const others = [...act.before, ...act.after].filter(([name, { isWorking }]) =>
       name !== host && isWorking
@@ -217,6 +221,10 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
       past.lastGoodOn(host)?.text,
       lastKeptOn(host),
       ...others.map(([, { version }]) => version?.text),
+      // A broken host may catch up with the version that stays retained.
+      ...!act.before.get(host)!.isWorking && act.retainedBefore === payload && past.succeeded.has(text, host)
+        ? [text]
+        : [],
       // A host on which nothing has ever worked follows the others.
       ...past.workedOn(host).length === 0
         ? act.selected.flatMap((other) => [past.lastGoodOn(other)?.text, lastKeptOn(other)])
@@ -245,8 +253,9 @@ function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
     const { isWorking, version: had } = before.get(host)!;
     return !isWorking || had?.text !== version.text || had.env !== version.env;
   });
+  // Nobody can know that a host has lost its disk while it is down.
   const isAway = ({ isUp, version }: HostState) =>
-    !isUp && version?.text === past.lastChange(act.selected)?.version.text;
+    !isUp && (version === undefined || version.text === change?.version.text);
   if (!hasChanged && !selected.some((host) => isAway(before.get(host)!))) {
     yield "it succeeds, and has changed no host";
   }
@@ -363,7 +372,7 @@ function* breaksAnotherHost(act: Act, order: Order, past: Past): Findings {
     const tries = partsOf(last).back.filter((run) => run.version.text === text);
     const isRepeat = tries.some((run) =>
       act.selected.includes(run.host) && act.before.get(run.host)!.isUp &&
-      !past.wasBrokenBeforeRollback(run.host)
+      !past.wasRebuiltAfter(last, run.host) && !past.wasBrokenBeforeRollback(run.host)
     );
     const hasWorked = [...tries, ...act.runs.slice(0, index)].some((run) =>
       run.hasSucceeded && run.version.text === text
@@ -455,9 +464,9 @@ function earlierTexts(host: string, act: Act, order: Order, past: Past): (string
 
 function isPlainRelease(act: Act | undefined): boolean {
   if (act?.step.kind !== "rollout" || act.exitCode !== 0 || hasSelection(act.step)) return false;
-  return [...act.after.values()].every(({ isUp, version }) =>
-    isUp && version?.payload === (act.step as Order).payload
-  );
+  const hosts = [...act.after.values()];
+  return new Set(hosts.map(({ version }) => version?.text)).size === 1 &&
+    hosts.every(({ isUp, version }) => isUp && version?.payload === (act.step as Order).payload);
 }
 
 function hasSamePayload({ step }: Act): (other: Act) => boolean {

@@ -43,6 +43,12 @@ interface Change {
   wasUndone?: boolean;
 }
 
+/** What a command changed, and on which hosts. `both`: a secret, with a version that was failing or missing on some host. */
+interface Turn {
+  readonly scope: readonly string[];
+  changed: "secret" | "version" | "both";
+}
+
 export class Past {
   readonly acts: Act[] = [];
   /** The versions that hosts have begun, in the order of their first runs. */
@@ -61,9 +67,7 @@ export class Past {
   /** By the text of a version: the hosts that it was meant for, and the members that a selection left out. */
   readonly #meantFor = new HostSets();
   readonly #passedBy = new HostSets();
-  /** What each command changed, and on which hosts. `both`: a secret, with a version that was failing or missing on some host. */
-  readonly #turns: { readonly scope: readonly string[]; readonly changed: "secret" | "version" | "both" }[] =
-    [];
+  readonly #turns: Turn[] = [];
   /** The versions that a host has begun by a command, in place of another good version. */
   readonly #changes: Change[] = [];
   /** By the text of a version: the selected hosts of its successful rollouts. */
@@ -112,10 +116,8 @@ export class Past {
   isAboutSecret(act: Act): boolean {
     const { step, selected, runs, before } = act;
     if (step.kind === "rollback") {
-      const last = this.#turns.findLast(({ scope }) =>
-        scope.some((host) => host === ALL || selected.includes(host))
-      );
-      const keepsVersions = runs.length > 0 && runs.every((run) => keepsVersion(act, run));
+      const last = this.#lastTurn(selected);
+      const keepsVersions = runs.length > 0 && runs.every((run) => replacesNoVersion(act, run));
       return step.payload === undefined &&
         (last?.changed === "secret" || last?.changed === "both" && keepsVersions);
     }
@@ -129,7 +131,10 @@ export class Past {
   /** Later commands must treat the versions as if the secret had never changed. */
   addRotation(act: Act): void {
     const order = act.step as Order;
+    const last = this.#lastTurn(act.selected);
     if (order.kind === "rollout") this.#turns.push({ scope: scopeOf(act, order), changed: "secret" });
+    // The rollback has settled which of the two it is about, and a repetition means the same.
+    else if (last?.changed === "both") last.changed = "secret";
     this.maySecretsDiffer ||= hasSelection(order);
   }
 
@@ -143,6 +148,13 @@ export class Past {
     )!;
     return !(partsOf(act).forward.find((run) => run.host === host)?.hasSucceeded ??
       act.before.get(host)!.isWorking);
+  }
+
+  /** True if the host has lost its disk, and with it the record of its runs, since that step. */
+  wasRebuiltAfter(act: Act, host: string): boolean {
+    return this.acts.slice(this.acts.indexOf(act)).some(({ step }) =>
+      step.kind === "lose" && step.words[0] === host
+    );
   }
 
   hasOnlyFailedOnSomeHost(text: string): boolean {
@@ -186,7 +198,7 @@ export class Past {
       const left = forward.find((run) => run.host === host)?.version ?? act.before.get(host)!.version;
       // Asking for a newer version by name says nothing against the older one.
       const isForward = left !== undefined && version.payload === act.named &&
-        this.rankOf(version) > this.rankOf(left);
+        this.rankOf(version) > this.rankOf(left) && !this.#wasRolledOutAfter(left, version);
       if (left !== undefined && left.text !== version.text && !isForward) {
         this.takenOff.add(left.text, [host]);
       }
@@ -218,7 +230,7 @@ export class Past {
       this.#changes.push({ version, scope: scopeOf(act, order), isUndone: false });
       this.#turns.push({ scope: scopeOf(act, order), changed: "version" });
     }
-    const movesNoHost = forward.every((run) => !before.get(run.host)!.version || keepsVersion(act, run));
+    const movesNoHost = forward.every((run) => replacesNoVersion(act, run));
     if (order.env !== undefined && forward.length > 0 && movesNoHost) {
       this.#turns.push({ scope: scopeOf(act, order), changed: "both" });
     }
@@ -227,7 +239,10 @@ export class Past {
     if (exitCode === 0) this.#clear(version, act);
     // Installing a host's own good version again is a repair, whose failure says nothing new about the version.
     const isRepair = act.selected.every((host) => this.lastGoodOn(host)?.text === version.text);
-    if (exitCode === 1 && version.text !== this.#common?.text && !isRepair) {
+    // Nor does Ctrl-C, once every target has the version and none has failed.
+    const isComplete = order.stop !== undefined &&
+      !act.output.some((line) => /\d (?:failed|not started)/.test(line));
+    if (exitCode === 1 && version.text !== this.#common?.text && !isRepair && !isComplete) {
       this.markedBad.add(version.text, scopeOf(act, order));
     }
   }
@@ -273,6 +288,17 @@ export class Past {
     for (const host of act.selected) this.#setUndone([host], !isLast);
   }
 
+  #lastTurn(selected: readonly string[]): Turn | undefined {
+    return this.#turns.findLast(({ scope }) => scope.some((host) => host === ALL || selected.includes(host)));
+  }
+
+  /** True if `version` was rolled out, for the first time or again, after the first rollout of `other`. */
+  #wasRolledOutAfter(version: Version, other: Version): boolean {
+    return this.acts.slice(this.rankOf(other) + 1).some((act) =>
+      partsOf(act).forward[0]?.version.text === version.text
+    );
+  }
+
   #setUndone(selected: readonly string[], isUndone: boolean): void {
     const change = this.lastChange(selected);
     if (change !== undefined) Object.assign(change, { isUndone, wasUndone: isUndone || change.wasUndone });
@@ -311,8 +337,8 @@ export function hasSelection({ nodes, tag }: Order): boolean {
   return nodes.length > 0 || tag !== undefined;
 }
 
-function keepsVersion({ before }: Act, { host, version }: Run): boolean {
-  return before.get(host)!.version?.text === version.text;
+function replacesNoVersion({ before }: Act, { host, version }: Run): boolean {
+  return (before.get(host)!.version ?? version).text === version.text;
 }
 
 function scopeOf({ selected }: Act, order: Order): readonly string[] {
