@@ -102,7 +102,10 @@ const FINDING = objectOf({
   /** The names of the members that have the problem. For a host that is not a member, its address. */
   members: listOf(TEXT),
   explanation: described(OUTPUT_LINES, "The output of the failing check's 'explain' command."),
-  deployment: described(TEXT, "The name of the deployment whose run failed or whose release is at fault."),
+  deployment: described(
+    TEXT,
+    "The name of the deployment whose run failed or whose new version is at fault.",
+  ),
 }, ["explanation", "deployment"]);
 export type Finding = Of<typeof FINDING>;
 

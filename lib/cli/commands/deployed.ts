@@ -29,7 +29,7 @@ export default defineCommand({
       "history",
       "bool",
       "",
-      "Also show earlier payloads for this event name. If a release was rolled back, show why it failed. " +
+      "Also show earlier payloads for this event name. If a version was rolled back, show why it failed. " +
         "If the event has secrets, show each version as PAYLOAD@ID, which 'serf rollback' restores along with its secrets. " +
         "Each host keeps its last 20 runs.",
     ),

@@ -11,8 +11,8 @@ export default defineCommand(
     args: "[options] name [version]",
     refusals: [refuseRepeatedFilter, refuseSeparateBoolean],
     about: [
-      "Rolls back the last release that was deployed under the given event name. The rollback applies to " +
-      "every host that began deploying the release. Each host returns to its last good version. To choose " +
+      "Rolls back the last version that was deployed under the given event name. The rollback applies to " +
+      "every host that began deploying that version. Each host returns to its last good version. To choose " +
       "the version yourself, pass its payload or the ID of its files as an argument.",
       "Without a version, the rollback also undoes the secrets that the last rollout sent, such as '.env'. With a " +
       "payload, the hosts keep their current secrets. With an ID, they get the secrets with which those files last succeeded.",

@@ -107,7 +107,7 @@ const DEPLOYMENT = objectOf({
   retained: described(VERSION, "Missing if no value is retained."),
   catchingUp: described(NAMES, "The hosts that have a handler with 'retained'."),
   withoutRun: described(NAMES, "The hosts with a 'retained' handler that have not run it yet."),
-  lastRelease: described(LAST_RELEASE, "Missing if no member has a record of a release."),
+  lastRelease: described(LAST_RELEASE, "Missing if no member has a record of a version change."),
   secrets: described(listOf(SECRET_GROUP), "The live hosts' secrets. Missing if the event never had any."),
 }, ["retained", "lastRelease", "secrets"]);
 export type Deployment = Of<typeof DEPLOYMENT>;
@@ -145,7 +145,7 @@ export const RUN_LOG = objectOf({
   ...RUN_OUTPUT_FIELDS,
   takenBack: described(
     RUN_OUTPUT,
-    "An earlier run of the last release that failed and was rolled back, if any.",
+    "An earlier run of the latest version that failed and was rolled back, if any.",
   ),
 }, ["takenBack"]);
 export type RunLog = Of<typeof RUN_LOG>;

@@ -150,7 +150,7 @@ function whyHostsKeepIt(
   return `${problem}, so you must name the version to restore`;
 }
 
-/** If no host has the last release, the user probably meant to roll back the version that is running instead. */
+/** If no host has the latest version, the user probably meant to roll back the version that is running instead. */
 function whyNoHostHasIt(history: DeploymentHistory, mark: RollbackMark, routes: Routes): string | undefined {
   const releases = undoneBy(history, mark);
   const last = releases.at(-1);
@@ -163,13 +163,13 @@ function whyNoHostHasIt(history: DeploymentHistory, mark: RollbackMark, routes: 
   if (releases.every((each) => hasNotBegun(history, each))) {
     return last.isCancelled
       ? `The last rollout, of ${version}, was cancelled before it reached any host`
-      : `No host has started deploying the last release, ${version}`;
+      : `No host has started deploying the latest version, ${version}`;
   }
   const mayHaveIt = routes.destinations.size + routes.stranded.length + routes.forgotten.length > 0 ||
     routes.value === "taken-back" && !history.hasOtherTargets || history.absent.length > 0;
   return mayHaveIt || wasRolledBack(history, last, "auto-rollback")
     ? undefined
-    : `No host has the last release, ${version}`;
+    : `No host has the latest version, ${version}`;
 }
 
 /** True if a rollback of this kind undid the release on all selected hosts. */

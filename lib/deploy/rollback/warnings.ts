@@ -33,12 +33,12 @@ function markedBadWarning(
   );
   return takenBack.length > 0
     ? releasedAgainText(to, takenBack)
-    : `${quoted(to)} ${failureText(reasons)}, and is being released again`;
+    : `${quoted(to)} ${failureText(reasons)}, and is being deployed again`;
 }
 
 /** @param takenBack the hosts on which the version was rolled back. */
 export function releasedAgainText(version: VersionIdentity, takenBack: readonly string[]): string {
-  return `${quoted(version)} was rolled back on ${listNames(takenBack)}, and is being released again`;
+  return `${quoted(version)} was rolled back on ${listNames(takenBack)}, and is being deployed again`;
 }
 
 /**

@@ -168,7 +168,7 @@ function takesNoFiles(fault: HostFault, { same }: Spread, facts: ReportIndex): R
 function killedProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
   const state = processOf(fault.checks)?.state;
   if (state !== "killed" && state !== "out-of-memory") return undefined;
-  const alternative = rollbackAlternative("If the release needs too much memory", fault, spread, facts);
+  const alternative = rollbackAlternative("If the new version needs too much memory", fault, spread, facts);
   return { culprit: "host", reasons: [], advice: processAdvice(facts, fault) + alternative };
 }
 
@@ -252,7 +252,7 @@ function toldProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Reme
   const advice = processAdvice(facts, fault);
   const isWorseThanOthers = spread.other.serving.length > 0 && isReleaseAtFault(fault, spread);
   if (advice === undefined || fault.run !== undefined || isWorseThanOthers) return undefined;
-  const alternative = rollbackAlternative("If the release is the cause", fault, spread, facts);
+  const alternative = rollbackAlternative("If the new version is the cause", fault, spread, facts);
   return { culprit: "host", reasons: worksElsewhereTexts(fault, spread), advice: advice + alternative };
 }
 
@@ -274,7 +274,7 @@ function badRelease(fault: HostFault, spread: Spread, facts: ReportIndex): Remed
     ? ""
     : `, while another version is healthy on ${listNames(other.serving)}`;
   const advice = hasRollbackTarget(fault, spread, facts)
-    ? advise`Roll back the release: \`${rollbackCommand(fault.deployment!.name)}\`.`
+    ? advise`Roll back the new version: \`${rollbackCommand(fault.deployment!.name)}\`.`
     : "There is no earlier version to roll back to. Roll out a fixed version.";
   return {
     culprit: "release",

@@ -157,7 +157,7 @@ function reasonsFor({ remedy: { culprit, reasons, advice }, deployment }: Judged
 function outageAdvice(service: ServiceState, faults: readonly Judged[]): string {
   const list = advise`\`${servicesCommand(service)}\` lists the copies.`;
   return faults.some(({ deployment }) => deployment?.release)
-    ? `Nothing points to the release. ${SHARED_ADVICE} ${list}`
+    ? `Nothing points to the new version. ${SHARED_ADVICE} ${list}`
     : `${list} Start or fix one of them.`;
 }
 

@@ -42,8 +42,8 @@ function findingOf(facts: ReportIndex, copies: readonly Copy[]): Finding {
       } itself are refused. The check passes because it uses a different address.`,
     ],
     advice: isRelease
-      ? advise`Roll back the release: \`${rollbackCommand(deployment.name)}\`. ` +
-        "If the release did not change the listen address, make the service listen on all addresses and open its port."
+      ? advise`Roll back the new version: \`${rollbackCommand(deployment.name)}\`. ` +
+        "If the new version did not change the listen address, make the service listen on all addresses and open its port."
       : advise`Make the service listen on ${place}, or on all addresses. If it already does, open the port in the firewall.`,
     members,
     ...isRelease && { deployment: deployment.name },

@@ -80,7 +80,7 @@ Deno.test("A rollback after a failed prepare is refused, and runs nothing", asyn
   for (const version of ["v1", "v2", "bad"]) await fleet.rollOut(leader, version, FAST);
   await rejects(
     fleet.planRollback(leader),
-    /^Error: No host has started deploying the last release, bad.* deploy v1$/,
+    /^Error: No host has started deploying the latest version, bad.* deploy v1$/,
   );
   deepEqual(h1.payloads, ["v1", "v2"]);
 });

@@ -12,7 +12,7 @@ Deno.test("A rollback is refused if the last rollout never reached its first hos
   deepEqual(await fleet.finish(rollout), ["h1 failed it did not answer, so its deployment was not started"]);
   await rejects(
     fleet.planRollback(leader),
-    /No host has started deploying the last release, v2\. Now v1 runs on h2/,
+    /No host has started deploying the latest version, v2\. Now v1 runs on h2/,
   );
   deepEqual([h2.payloads, atob(leader.agent.deployments.retained.list()[0].payload)], [["v0", "v1"], "v1"]);
 });

@@ -63,7 +63,7 @@ for (const cure of ["rollback deploy", "rollout -retain deploy v3"]) {
       for (let i = 0; i < 8; i++) {
         const { findings } = await diagnosis(world);
         deepEqual(findings.map(({ advice }) => advice.split(" If ")[0]), [
-          "Roll back the release: `serf rollback deploy`.",
+          "Roll back the new version: `serf rollback deploy`.",
         ]);
         await world.pass(6_000);
       }
@@ -99,7 +99,7 @@ visit(
     for (let i = 0; i < 4; i++) await world.pass(1_000_000);
     await stop(world, ...hosts);
     const { evidence, advice, commands } = await onlyFinding(world, "service-down w1,w2");
-    match(evidence, /`deploy v2` was released 67 min ago/);
+    match(evidence, /`deploy v2` was rolled out 67 min ago/);
     match(advice, /dependency that all copies share/);
     deepEqual(commands, ["services web"]);
   },
@@ -313,9 +313,12 @@ visit(
     await world.pass(3_000);
     const { evidence, advice, commands } = await onlyFinding(world, "check-failing w1,w2");
     match(evidence, /`deploy v2` is passing on w3, but it is too early to tell/);
-    equal(advice, "Roll back the release: `serf rollback deploy`.");
+    equal(advice, "Roll back the new version: `serf rollback deploy`.");
     await world.pass(30_000);
-    match((await onlyFinding(world, "service-down w1,w2,w3")).advice, /^Roll back the release.* If .* share/);
+    match(
+      (await onlyFinding(world, "service-down w1,w2,w3")).advice,
+      /^Roll back the new version.* If .* share/,
+    );
     await expectCure(world, commands[0], 3);
   },
 );

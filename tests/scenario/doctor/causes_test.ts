@@ -21,7 +21,7 @@ visit(
     const { evidence, commands } = await onlyFinding(world, "service-down w1,w2");
     match(
       evidence,
-      /^`deploy v2` was released \d\d s ago by ci from lb\.\nIt is not working on any host that has it\.\n[^\n]*$/,
+      /^`deploy v2` was rolled out \d\d s ago by ci from lb\.\nIt is not working on any host that has it\.\n[^\n]*$/,
     );
     deepEqual(commands, ["rollback deploy"]);
     await expectCure(world, commands[0], 2);

@@ -17,7 +17,7 @@ visit("it does not blame one host for another's error", webHosts(3), async (worl
   ]);
   for (const { text, members, advice } of findings) {
     deepEqual(text.match(/\bw\d\b/g), members);
-    match(advice, /^Roll back the release/);
+    match(advice, /^Roll back the new version/);
   }
   await expectCure(world, "rollback -observe=0s deploy", 3);
 });

@@ -54,11 +54,11 @@ const CASES = [
   ["the unfinished rollback in old records", { hosts: { a: "v1@10 v2@20:marked v3@50:led" } }, "a v1"],
   ["the unfinished rollback of an earlier release", { hosts: { a: "v1@10:led v2@20:marked:led", b: "v1@10:led v3@50:led" }, outcomes: [takenBack("v2", 20, 30)] }, "b v1"],
   ["an unfinished rollback that has stopped two releases", { hosts: { a: "v1@10:led v2@20:marked:led" }, known: "v3@25:led", outcomes: [{ kind: "rollback", mark: { versions: ["v2", "v3"].map(identity), since: at(20), until: at(30) } }] }, "a v1"],
-  ["a release that no host has begun, while a host is away", { ...NOT_BEGUN, absent: ["b"], outcomes: [ended("not-begun", "v3", 30)] }, "No host has started deploying the last release, v3"],
-  ["a release that no host has begun, and a rollback in staging", { ...NOT_BEGUN, outcomes: [ended("not-begun", "v3", 30), takenBack("v3", 30, 40, ["s"])] }, "No host has started deploying the last release, v3"],
+  ["a release that no host has begun, while a host is away", { ...NOT_BEGUN, absent: ["b"], outcomes: [ended("not-begun", "v3", 30)] }, "No host has started deploying the latest version, v3"],
+  ["a release that no host has begun, and a rollback in staging", { ...NOT_BEGUN, outcomes: [ended("not-begun", "v3", 30), takenBack("v3", 30, 40, ["s"])] }, "No host has started deploying the latest version, v3"],
   ["a rollback so large that each host recorded only its own name", { hosts: { a: [THREE.a, { outcomes: [takenBack("v2", 20, 30, ["a"])] }] }, outcomes: [takenBack("v2", 20, 30, [])] }, "a would go back to v2, which was rolled back earlier"],
   ["a release that only an absent host has", { ...NOT_BEGUN, absent: ["b"], outcomes: [ended("failed", "v3", 30)] }, ""],
-  ["a release that no host has any more", { ...NOT_BEGUN, outcomes: [ended("failed", "v3", 30)] }, "No host has the last release, v3"],
+  ["a release that no host has any more", { ...NOT_BEGUN, outcomes: [ended("failed", "v3", 30)] }, "No host has the latest version, v3"],
   ["a host fails to answer", { hosts: { a: "v2@20:led" }, unanswered: ["b"] }, "No target that answered had a good version before v2"],
 ];
 

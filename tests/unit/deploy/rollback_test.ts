@@ -95,9 +95,9 @@ for (const [title, given, expected] of DECISIONS) {
 // deno-fmt-ignore
 const DOUBTS = [
   ["no host has a rollback target", { hosts: { a: "v1@10" } }, /^No target had a good version before v1/],
-  ["no release is known", { hosts: { a: "v1@10:catch-up" } }, /^No member has a record of any release of /],
-  ["a catch-up has no release", { hosts: { a: "v1@10 v2@20 v3@30:catch-up" } }, /^No member has a record of the release of v3/],
-  ["the retained value has no release", { hosts: { a: "v1@10 v2@20" }, value: "v3@30" }, /^No member has a record of the release of v3/],
+  ["no release is known", { hosts: { a: "v1@10:catch-up" } }, /^No member has a record of any version change of /],
+  ["a catch-up has no release", { hosts: { a: "v1@10 v2@20 v3@30:catch-up" } }, /^No member has a record of the change to v3/],
+  ["the retained value has no release", { hosts: { a: "v1@10 v2@20" }, value: "v3@30" }, /^No member has a record of the change to v3/],
   ["no single retained value would fit all hosts", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30" }, /: v2 on a; v1 on b$/],
   ["hosts with old records contradict each other", { hosts: { a: "v1 v2", b: "v1 v3" } }, /^The hosts' records do not show .*: v2 and v3$/],
   ["the named version is the newest", { hosts: { a: THREE }, word: "v3" }, /^v3 is the newest version/],

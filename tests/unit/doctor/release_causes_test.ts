@@ -35,8 +35,8 @@ Deno.test("doctor: a release that listens at the wrong address is one finding", 
   const facts = fleet("v2", { a: closed, b: closed, c: closed });
   const { findings } = examine(facts);
   deepEqual(findings.map(({ code, members }) => `${code} ${members}`), ["service-unreachable a,b,c"]);
-  match(findings[0].evidence[0], /^`deploy v2` was released/);
-  match(findings[0].advice, /^Roll back the release: `serf rollback deploy`/);
+  match(findings[0].evidence[0], /^`deploy v2` was rolled out/);
+  match(findings[0].advice, /^Roll back the new version: `serf rollback deploy`/);
 
   const single = fleet("v2", { b: closed });
   match(examine(single).findings[0].advice, /^Make the service listen on 10\.0\.0\.1/);
