@@ -21,6 +21,7 @@ import { type Group, measureGroup } from "./bench/meter.ts";
 import { READY_GROUP } from "./bench/ready_case.ts";
 import { type BenchOptions, findProgram, parseBenchOptions } from "./bench/options.ts";
 import { REPAIR_GROUP } from "./bench/repair_cases.ts";
+import { secretGroup } from "./bench/secret_cases.ts";
 import { prepareSides } from "./bench/subjects.ts";
 import { renderLine, renderMarkdown, renderText, type Row } from "./bench/table.ts";
 import { TRAFFIC_GROUP } from "./bench/traffic_cases.ts";
@@ -53,7 +54,13 @@ const GROUPS: readonly Group[] = [
   WARM_GROUP,
 ];
 /** The groups that run only if `--only` gives their exact name. They compare against another version of this program. */
-const VERSION_GROUPS: readonly Group[] = [WARM_FLOOD_GROUP, ROLLOUT_MEMORY_GROUP, IN_USE_GROUP];
+const VERSION_GROUPS: readonly Group[] = [
+  WARM_FLOOD_GROUP,
+  ROLLOUT_MEMORY_GROUP,
+  IN_USE_GROUP,
+  secretGroup(3, 12),
+  secretGroup(30, 120),
+];
 /** The groups that give each agent a network namespace. */
 const LAB_GROUPS: readonly Group[] = [REPAIR_GROUP, TRAFFIC_GROUP];
 /** With `--quick`, no new group starts after this long. This keeps the benchmark to about 90 s. */

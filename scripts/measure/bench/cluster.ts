@@ -30,7 +30,7 @@ export class BenchCluster {
   }
 
   /** Starts the agent with this index. If an agent with this index was killed, the new one takes its place. */
-  async startAgent(index: number): Promise<void> {
+  async startAgent(index: number, ownArgs: readonly string[] = []): Promise<void> {
     const { binary, network } = this.side;
     const join = index === 0 ? [] : [`-join=${network}.11`];
     const host = `${network}.${index + 11}`;
@@ -38,7 +38,7 @@ export class BenchCluster {
       binary,
       name: `n${index}`,
       host,
-      args: ["-log-level=INFO", ...this.args, ...join],
+      args: ["-log-level=INFO", ...this.args, ...ownArgs, ...join],
     });
   }
 

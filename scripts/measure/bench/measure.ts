@@ -60,7 +60,10 @@ export async function cpuPerOperation(
 /** Runs a command, which must succeed. @returns its run time in milliseconds. */
 export async function timeCommand(program: string, args: string[]): Promise<number> {
   const startMs = performance.now();
-  const { success } = await new Deno.Command(program, { args, stdin: "null" }).output();
-  if (!success) throw new Error(`${program} ${args.join(" ")} failed`);
+  const { success, stdout, stderr } = await new Deno.Command(program, { args, stdin: "null" }).output();
+  if (!success) {
+    const [output, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
+    throw new Error(`${program} ${args.join(" ")} failed: ${output}${errors}`);
+  }
   return performance.now() - startMs;
 }
