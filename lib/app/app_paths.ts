@@ -24,7 +24,26 @@ export function pathsInList(text: string | undefined): string[] {
 
 /** True if the file is the path itself, is inside it, or belongs to the SQLite database there. */
 export function isCoveredBy(file: string, path: string): boolean {
-  return `${file}/`.startsWith(`${path}/`) || SQLITE_SUFFIXES.some((suffix) => file === path + suffix);
+  return file === path || pathsCovering(file).includes(path);
+}
+
+/** Like {@linkcode isCoveredBy}, for many paths. An application can have a database for each of its customers. */
+export function coverTest(paths: readonly string[]): (file: string) => boolean {
+  const all = new Set(paths);
+  return (file) => all.has(file) || pathsCovering(file).some((path) => all.has(path));
+}
+
+/** The file's directories, and the database that it belongs to. */
+export function pathsCovering(file: string): string[] {
+  const databases = SQLITE_SUFFIXES.flatMap((suffix) =>
+    file.endsWith(suffix) ? file.slice(0, -suffix.length) : []
+  );
+  return [...ancestorsOf(file), ...databases];
+}
+
+/** The outermost comes first. */
+export function ancestorsOf(path: string): string[] {
+  return Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
 }
 
 /** Quotes a path for a suggested command. */

@@ -1,7 +1,6 @@
 /** Decides which of the files that an application has written are data, and which paths would keep that data. */
-import { dirname } from "node:path";
 import { attempt } from "../base/attempt.ts";
-import { isCoveredBy } from "./app_paths.ts";
+import { ancestorsOf, pathsCovering } from "./app_paths.ts";
 import { builtPathsOf, IGNORED_FROM_TOP, mountPointsOf, type WrittenFile } from "./written_files.ts";
 
 /** What a program leaves behind merely by running or crashing. Unlike the ignored paths, these files are rescued. */
@@ -35,17 +34,7 @@ export function pathsHolding(files: readonly WrittenFile[], version: string): st
 
 /** Takes the first paths that no other one covers, as a database does its log. */
 export function outermost(paths: readonly string[], count: number): string[] {
-  const found: string[] = [];
-  for (const path of paths) {
-    if (found.length === count) break;
-    const isCovered = paths.some((other) => other !== path && isCoveredBy(path, other));
-    if (!isCovered && !found.includes(path)) found.push(path);
-  }
-  return found;
-}
-
-/** The outermost comes first. */
-function ancestorsOf(path: string): string[] {
-  const parent = dirname(path);
-  return parent === "." ? [] : [...ancestorsOf(parent), parent];
+  const all = new Set(paths);
+  return all.values().filter((path) => !pathsCovering(path).some((other) => all.has(other))).take(count)
+    .toArray();
 }

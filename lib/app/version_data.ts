@@ -4,7 +4,7 @@ import { printableLine } from "../base/printable.ts";
 import { shellWord } from "../base/shell_command.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError } from "./app.ts";
-import { isCoveredBy, pathWord } from "./app_paths.ts";
+import { coverTest, isCoveredBy, pathWord } from "./app_paths.ts";
 import { isData, outermost, pathsHolding } from "./data_paths.ts";
 import { linkScript, seedScript, unlinkedPaths } from "./persisted_paths.ts";
 import { rescueFiles, withWholeDatabases } from "./rescue.ts";
@@ -32,10 +32,8 @@ export async function requireNoDataLeftBehind(running: string, context: DataCont
   const files = await writtenFiles(running, context.disposable, context.platform);
   requireLinks(await replacedLinks(running, files, context), context);
   // These have the same content as their copy in DATA_DIR.
-  const persisted = unlinkedPaths(running, context.versions.dataDirectory);
-  const others = files.filter((file) =>
-    isData(file) && !persisted.some((path) => isCoveredBy(file.path, path))
-  );
+  const isPersisted = coverTest(unlinkedPaths(running, context.versions.dataDirectory));
+  const others = files.filter((file) => isData(file) && !isPersisted(file.path));
   requireNoData(running, databasesAmong(files, running), others, context);
 }
 
@@ -96,7 +94,8 @@ function requireNoData(
   files: readonly WrittenFile[],
   { app, caller }: DataContext,
 ): void {
-  const others = files.filter(({ path }) => !databases.some((database) => isCoveredBy(path, database)));
+  const isOfDatabase = coverTest(databases);
+  const others = files.filter(({ path }) => !isOfDatabase(path));
   if (databases.length === 0 && others.length === 0) return;
   const paths = outermost([...databases, ...pathsHolding(others, running)], PATHS_MAX);
   const words = paths.map(pathWord);
@@ -141,7 +140,7 @@ export async function linkPersistedPaths(version: string, context: DataContext):
   const { dataDirectory } = context.versions;
   const paths = unlinkedPaths(version, dataDirectory);
   if (paths.length === 0) return;
-  await rescueWrittenFiles(version, context, (file) => paths.some((path) => isCoveredBy(file, path)));
+  await rescueWrittenFiles(version, context, coverTest(paths));
   for (const path of paths) {
     for (const scriptOf of [seedScript, linkScript]) {
       await outputOf(scriptOf(version, path, dataDirectory), context.platform);

@@ -8,7 +8,7 @@ import { NO_BYTES } from "../base/bytes.ts";
 import { MOUNT_TABLE_PATH, mountPointsIn } from "../base/mount_table.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError } from "./app.ts";
-import { isCoveredBy } from "./app_paths.ts";
+import { coverTest } from "./app_paths.ts";
 import { quote } from "./shell.ts";
 import { ENV_SCRIPT } from "./variables.ts";
 
@@ -78,8 +78,8 @@ export async function recordingRelease(
   );
   await release();
   const files = await writtenFiles(version, [], host);
-  const databases = databasesAmong(files, version);
-  const output = files.filter(({ path }) => !databases.some((database) => isCoveredBy(path, database)));
+  const isOfDatabase = coverTest(databasesAmong(files, version));
+  const output = files.filter(({ path }) => !isOfDatabase(path));
   const lines = hasRun
     ? output.filter(({ isNew, rawPath }) => isNew && !earlier.has(rawPath)).map(({ rawPath }) =>
       `0 0 ${rawPath}\0`
@@ -105,10 +105,10 @@ export async function writtenFiles(
 ): Promise<WrittenFile[]> {
   const built = builtFilesOf(version);
   const isBuilt = builtFileTest(version, built);
-  const exempt = [...disposable, ...mountPointsOf(version)];
+  const isExempt = coverTest([...disposable, ...mountPointsOf(version)]);
   return filesIn(await listFiles(version, host)).filter((file) => !isBuilt(file))
     .map((file) => ({ ...file, path: textOf(file.rawPath), isNew: built?.has(file.rawPath) === false }))
-    .filter(({ path }) => !IGNORED_AT_TOP.test(path) && !exempt.some((each) => isCoveredBy(path, each)))
+    .filter(({ path }) => !IGNORED_AT_TOP.test(path) && !isExempt(path))
     // Even a program that only reads a database creates these.
     .filter(({ path, bytes }) =>
       path.endsWith("-shm") ? bytes % SQLITE_PAGE_BYTES_MIN > 0 : bytes > 0 || !/-(?:wal|journal)$/.test(path)
