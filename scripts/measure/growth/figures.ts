@@ -8,8 +8,6 @@ const PUSH_PULL_MS = 30_000;
 
 /** The measured costs of one agent at one cluster size. */
 export interface Measured {
-  /** CPU milliseconds per second of an idle agent, which only probes and answers probes. */
-  readonly restCpuMs: number;
   /** Bytes per second that an idle agent sends and receives in UDP packets. */
   readonly restBytes: number;
   /** Anonymous memory in KiB. */
@@ -49,11 +47,6 @@ function pushPullsPerSecond(members: number): number {
 
 /** All costs, in the order in which the table shows them. */
 export const COSTS: readonly Cost[] = [
-  {
-    title: "CPU per second",
-    unit: "ms",
-    of: (measured, members) => measured.restCpuMs + measured.mergeCpuMs * pushPullsPerSecond(members),
-  },
   {
     title: "bytes per second",
     unit: "B",

@@ -4,7 +4,7 @@ import { encodeCompound } from "../../../lib/wire/compound.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { encodeMembers, injectMembers, memberAt } from "../bench/inject.ts";
-import { cpuPerOperation, idleRate, memoryKib } from "../bench/measure.ts";
+import { cpuPerOperation, memoryKib } from "../bench/measure.ts";
 import { median } from "../tables.ts";
 import type { Side } from "../bench/meter.ts";
 import { floodPackets, pingBytes } from "../bench/ping_flood.ts";
@@ -20,8 +20,7 @@ import type { Measured } from "./figures.ts";
 const SETTLE_MS_MAX = 720_000;
 /**
  * The time between an agent's last broadcast and its measurement. In this time, it collects the garbage of the
- * broadcasts: at the request of lib/daemon/idle_collector.ts, and again if V8 decides to shrink the heap. With 10 000
- * members, each collection takes about as much CPU time as a minute of idling.
+ * broadcasts: at the request of lib/daemon/idle_collector.ts, and again if V8 decides to shrink the heap.
  */
 const WARM_MS = 60_000;
 /**
@@ -29,18 +28,13 @@ const WARM_MS = 60_000;
  */
 const PROBED_EVERY_MS = 1_000;
 const REST_MS = 6_000;
-/**
- * The number of periods over which the idle agent is measured. The median is used, because a push/pull can inflate one
- * period, and the resulting garbage collection can inflate the next.
- */
+/** The number of periods over which the idle agent is measured. The median is used, because a push/pull inflates one. */
 const RESTS = 5;
 const REQUESTS = 31;
 const ALIVES = 8;
 const PACKETS = 10_000;
 /** The number of different gossip packets that the measurement sends to the agent. */
 const PACKET_KINDS = 512;
-
-type Rest = Pick<Measured, "restCpuMs" | "restBytes">;
 
 /** An agent to measure, and a thread that answers pings in place of the members in the agent's list. */
 export class GrowthSubject {
@@ -73,8 +67,8 @@ export class GrowthSubject {
   }
 
   /**
-   * Waits until the agent has sent all broadcasts, and then starts to ping the agent. Then waits until its CPU use
-   * is steady.
+   * Waits until the agent has sent all broadcasts, and then starts to ping the agent. Then waits until its memory
+   * use is steady.
    */
   async settle(): Promise<void> {
     const isSettled = await settled(this.responder, SETTLE_MS_MAX);
@@ -86,12 +80,11 @@ export class GrowthSubject {
   }
 
   async measure(): Promise<Measured> {
-    const rests: Rest[] = [];
-    for (let i = 0; i < RESTS; i++) rests.push(await this.#rest());
+    const rests: number[] = [];
+    for (let i = 0; i < RESTS; i++) rests.push(await this.#restBytes());
     const { anonymous } = await memoryKib(this.agent.pid);
     return {
-      restCpuMs: median(rests.map((rest) => rest.restCpuMs)),
-      restBytes: median(rests.map((rest) => rest.restBytes)),
+      restBytes: median(rests),
       memoryKib: anonymous,
       membersMs: await this.#membersMs(),
       mergeCpuMs: await this.#mergeCpuMs(),
@@ -105,14 +98,14 @@ export class GrowthSubject {
     await this.agent.kill();
   }
 
-  async #rest(): Promise<Rest> {
+  async #restBytes(): Promise<number> {
     const before = await this.responder.traffic();
     const startMs = performance.now();
-    const restCpuMs = await idleRate(this.agent.pid, REST_MS) / 1_000;
+    await sleep(REST_MS);
     const after = await this.responder.traffic();
     const seconds = (performance.now() - startMs) / 1_000;
     const bytes = after.bytesIn - before.bytesIn + after.bytesOut - before.bytesOut;
-    return { restCpuMs, restBytes: bytes / seconds };
+    return bytes / seconds;
   }
 
   async #membersMs(): Promise<number> {

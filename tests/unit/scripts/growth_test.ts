@@ -8,7 +8,6 @@ import { decodeCompound } from "../../../lib/wire/compound.ts";
 import { equal, ok } from "../../support/assert.ts";
 
 const measured = (factor: number): Measured => ({
-  restCpuMs: 1,
   restBytes: 100,
   memoryKib: 1_024 * factor,
   membersMs: factor,
@@ -25,18 +24,18 @@ const POINTS: readonly MeasuredPoint[] = [10, 100, 10_000].map((members) => ({
 Deno.test("renderGrowth() has the values of both programs, and adds the cost of push/pulls at the interval for each cluster size", () => {
   const lines = renderGrowth(POINTS).split("\n");
   equal(lines[0], "| members | 10 | 100 | 10 000 |");
-  // The values are 1 + 30 * 2 / 30, 1 + 300 * 2 / 90 and 1 + 30000 * 2 / 300; for HashiCorp's, 6 replaces the first ones.
-  equal(lines[2], "| CPU per second, ms | 3.00 / 1.40 | 7.67 / 1.13 | 201 / 1.04 |");
-  equal(lines.length, 8);
+  // The values are 100 + 1500 * 2 / 30, 100 + 15000 * 2 / 90 and 100 + 1500000 * 2 / 300. HashiCorp's push/pull has 300 bytes.
+  equal(lines[2], "| bytes per second, B | 200 / 120 | 433 / 107 | 10100 / 102 |");
+  equal(lines.length, 7);
 });
 
 Deno.test("renderGrowthSvg() draws a curve for every value of both programs, without invalid numbers", () => {
   const svg = renderGrowthSvg(POINTS);
-  equal(svg.match(/<polyline class="curve"/g)!.length, 12);
+  equal(svg.match(/<polyline class="curve"/g)!.length, 10);
   ok(!/NaN|Infinity|undefined/.test(svg));
   ok(svg.startsWith("<svg ") && svg.endsWith("</svg>\n"));
   const alone = renderGrowthSvg(POINTS.map(({ members, ours }) => ({ members, ours, peer: undefined })));
-  equal(alone.match(/<polyline class="curve"/g)!.length, 6);
+  equal(alone.match(/<polyline class="curve"/g)!.length, 5);
   ok(!alone.includes("HashiCorp"));
 });
 
