@@ -38,7 +38,7 @@ type Released = VersionIdentity & { readonly revision: Revision };
 
 /** Groups the hosts by the version that they most recently started deploying. */
 export function presentVersions(history: DeploymentHistory): PresentVersion[] {
-  const known = knownVersions(history, releasesOf(history));
+  const known = knownVersions(history);
   const states = [...history.hosts].flatMap(([member, host]) => {
     const run = lastRunOf(host);
     if (run?.version === undefined) return [];
@@ -64,7 +64,7 @@ export function earlierVersions(history: DeploymentHistory): VersionIdentity[] {
   const hosts = [...history.hosts.values()];
   const present = hosts.flatMap((host) => released(lastRunOf(host))).sort(byRevision).at(-1);
   const runs = hosts.flatMap((host) => host.runs);
-  const worked = [...runs.filter(isGoodRun).flatMap(released), ...withoutRecords(history, releases, runs)];
+  const worked = [...runs.filter(isGoodRun).flatMap(released), ...withoutRecords(history, runs)];
   const isEarlier = (each: Released) =>
     present === undefined || isNewer(present.revision, each.revision) && !isCompatible(each, present);
   const choices = (versions: readonly Released[], members: readonly MemberHistory[]) =>
@@ -106,7 +106,7 @@ function isProven(history: DeploymentHistory, { main, destinations, value }: Rou
 
 /** True if a host would be moved off a working version that is neither the last release nor marked bad. */
 export function movesBystander(history: DeploymentHistory, { destinations }: Routes): boolean {
-  const last = concerning(history, releasesOf(history)).findLast((release) => !hasNotBegun(history, release));
+  const last = concerning(history).findLast((release) => !hasNotBegun(history, release));
   if (last === undefined) return false;
   const others = [...destinations.keys()].flatMap((member) => {
     const run = lastRunOf(history.hosts.get(member)!);
@@ -121,7 +121,7 @@ export function movesBystander(history: DeploymentHistory, { destinations }: Rou
 
 /** Lists the hosts on which each version worked, as in `v1 on web1 and web2; v0 on web3`. */
 export function whereWorkedText(history: DeploymentHistory, versions: readonly VersionIdentity[]): string {
-  const known = knownVersions(history, releasesOf(history));
+  const known = knownVersions(history);
   return versions.map((version) => {
     const hasWorked = (run: PastRun) => run.state === "ok" && isCompatible(identityOf(run), version);
     const members = [...history.hosts.keys()].filter((name) => history.hosts.get(name)!.runs.some(hasWorked));
@@ -131,12 +131,8 @@ export function whereWorkedText(history: DeploymentHistory, versions: readonly V
 }
 
 /** The successful releases for which no host still has a run, for example because all hosts were rebuilt. */
-function withoutRecords(
-  history: DeploymentHistory,
-  releases: readonly KnownRelease[],
-  runs: readonly PastRun[],
-): Released[] {
-  return releases.filter((release) => hasTargetIn(history.selected, release))
+function withoutRecords(history: DeploymentHistory, runs: readonly PastRun[]): Released[] {
+  return releasesOf(history).filter((release) => hasTargetIn(history.selected, release))
     .filter((release) => hasEndedWell(release) && !runs.some((run) => belongsTo(run, release)))
     .map(releasedBy);
 }

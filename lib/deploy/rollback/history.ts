@@ -139,7 +139,7 @@ export function releaseOf(
  * Releases that affect only other hosts are ignored, so that a production host is not attributed to a staging release.
  */
 export function withLateCatchUps(history: DeploymentHistory): DeploymentHistory {
-  const releases = concerning(history, releasesOf(history));
+  const releases = concerning(history);
   const corrected = (host: MemberHistory): MemberHistory => {
     const last = host.runs.findLastIndex(({ intent }) => intent !== "rollback");
     const run = host.runs[last];
@@ -154,9 +154,10 @@ export function withLateCatchUps(history: DeploymentHistory): DeploymentHistory 
 }
 
 /** The releases that affect the selected hosts, oldest first. Includes releases that a host missed. */
-export function concerning(history: DeploymentHistory, releases: readonly KnownRelease[]): KnownRelease[] {
+export function concerning(history: DeploymentHistory): KnownRelease[] {
   const { hosts, selected } = history;
-  if (selected === undefined) return [...releases];
+  const releases = releasesOf(history);
+  if (selected === undefined) return releases;
   const runs = [...hosts.values()].flatMap((host) => host.runs).filter(({ intent }) => intent !== "rollback");
   const reached = new Set(runs.map((run) => releaseOf(run, releases)));
   return releases.filter((release) =>
@@ -188,9 +189,7 @@ export function isForAllHosts({ value }: DeploymentHistory, release: KnownReleas
 
 /** The releases that a mark undoes on the selected hosts, oldest first. */
 export function undoneBy(history: DeploymentHistory, mark: RollbackMark): KnownRelease[] {
-  return concerning(history, releasesOf(history)).filter((release) =>
-    isMarkedBy(mark, { ...release, intent: "release" })
-  );
+  return concerning(history).filter((release) => isMarkedBy(mark, { ...release, intent: "release" }));
 }
 
 /** Returns a predicate that is true for two sets of a payload that differ only in a secret. */

@@ -1,6 +1,6 @@
 /** Works out which version, including its files, the user means in `serf rollback NAME VERSION`. */
 import { listNames } from "../../base/human_text.ts";
-import { isGoodRun, type KnownRelease } from "../model/release.ts";
+import { isGoodRun } from "../model/release.ts";
 import {
   distinct,
   identityOf,
@@ -13,32 +13,26 @@ import {
   isForAllHosts,
   quoted,
   Refusal,
+  releasesOf,
   sameBuildTest,
   targetsOf,
 } from "./history.ts";
 import { hasEndedWell, isInEffect, reasonsToAvoid } from "./outcomes.ts";
 
 /** Every version that appears in a release or in a selected host's runs. */
-export function knownVersions(
-  { hosts }: DeploymentHistory,
-  releases: readonly KnownRelease[],
-): VersionIdentity[] {
+export function knownVersions(history: DeploymentHistory): VersionIdentity[] {
   const runsOf = (takesFiles: boolean) =>
-    [...hosts.values()].filter((host) => host.takesFiles === takesFiles).flatMap(({ runs }) => runs)
+    [...history.hosts.values()].filter((host) => host.takesFiles === takesFiles).flatMap(({ runs }) => runs)
       .filter(({ version }) => version !== undefined).map(identityOf);
-  const exact = [...releases.filter(({ isMixed }) => !isMixed).map(identityOf), ...runsOf(true)];
+  const exact = [...releasesOf(history).filter(({ isMixed }) => !isMixed).map(identityOf), ...runsOf(true)];
   // A host that accepts no files records none, even if the version has files.
   const others = runsOf(false).filter((run) => !exact.some((each) => isCompatible(each, run)));
   return distinct([...exact, ...others]);
 }
 
 /** @throws {Refusal} if `word` matches no version, or matches different versions on different hosts. */
-export function versionMeantBy(
-  history: DeploymentHistory,
-  releases: readonly KnownRelease[],
-  word: string,
-): VersionIdentity {
-  const versions = knownVersions(history, releases);
+export function versionMeantBy(history: DeploymentHistory, word: string): VersionIdentity {
+  const versions = knownVersions(history);
   const meant = meantBy(word, versions);
   if (meant.length === 1) return meant[0]!;
   const list = (some: readonly VersionIdentity[]) => listNames(some.toReversed().map(quoted));
@@ -48,7 +42,7 @@ export function versionMeantBy(
       : `Known versions: ${list(versions)}`;
     throw new Refusal(`No target has a record of the version '${word}'. ${known}`);
   }
-  const [last, ...others] = lastSuccesses(history, releases, word);
+  const [last, ...others] = lastSuccesses(history, word);
   const isSameBuild = sameBuildTest(history);
   // A host that was down during a rollback has not marked its run, so the outcomes must agree too.
   const isClear = last !== undefined && others.every((other) => isSameBuild(other, last)) &&
@@ -61,13 +55,9 @@ export function versionMeantBy(
  * The distinct file sets with which a payload last succeeded on the selected hosts. Rolled-back deployments don't
  * count. For a host that is down or has lost its records, the releases stand in for its runs.
  */
-function lastSuccesses(
-  history: DeploymentHistory,
-  releases: readonly KnownRelease[],
-  payload: string,
-): VersionIdentity[] {
+function lastSuccesses(history: DeploymentHistory, payload: string): VersionIdentity[] {
   const { hosts, absent, away, value } = history;
-  const own = releases.filter((each) => each.version === payload && each.files);
+  const own = releasesOf(history).filter((each) => each.version === payload && each.files);
   const targets = targetsOf(own);
   const possibleReleases = (member: string) => {
     const sent = own.filter((each) =>

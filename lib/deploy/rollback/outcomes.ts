@@ -8,7 +8,7 @@ import { isMarkedBy, type KnownRelease } from "../model/release.ts";
 import { isRollbackOutcome, type ReleaseOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
 import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import { identityOf, isCompatible, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
-import { concerning, type DeploymentHistory, everyoneIn, releasesOf } from "./history.ts";
+import { concerning, type DeploymentHistory, everyoneIn } from "./history.ts";
 
 /** An outcome, merged from the members' reports. */
 export interface KnownOutcome extends Omit<ReleaseOutcome, "hosts"> {
@@ -103,9 +103,7 @@ export function reasonsToAvoid(
 ): KnownOutcome[] {
   const bad = outcomesOf(history).filter((outcome) => marksBad(outcome, version));
   if (bad.length === 0) return [];
-  const releases = concerning(history, releasesOf(history)).filter((each) =>
-    isCompatible(identityOf(each), version)
-  );
+  const releases = concerning(history).filter((each) => isCompatible(identityOf(each), version));
   const unjudged = releases.filter(getsNoOutcome);
   return bad.filter((outcome) => {
     // A named rollback can also undo an earlier rollback. That says nothing against the version restored earlier.

@@ -4,7 +4,7 @@ import { isRollbackOutcome } from "../model/release_outcome.ts";
 import { isForAll, selectorKey, type Send } from "../model/sends.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { Secrets } from "../secrets/choice.ts";
-import { concerning, type DeploymentHistory, releasesOf, undoneBy } from "./history.ts";
+import { concerning, type DeploymentHistory, undoneBy } from "./history.ts";
 import { outcomesOf } from "./outcomes.ts";
 
 /**
@@ -13,7 +13,7 @@ import { outcomesOf } from "./outcomes.ts";
  * @param isAutomatic true for `-auto-rollback`, which also undoes canaries, but nothing that was complete in itself.
  */
 export function lastRotation(history: DeploymentHistory, secrets: Secrets, isAutomatic = false): Send[] {
-  const lastRelease = concerning(history, releasesOf(history)).at(-1)?.revision.stamp ?? 0;
+  const lastRelease = concerning(history).at(-1)?.revision.stamp ?? 0;
   const sinceStamp = Math.max(lastRelease, lastKeepingStamp(history));
   const sends = sentToSelected(history, secrets);
   const rotations = sends.filter(({ kind, requested }) => kind === "rotation" && requested >= sinceStamp);

@@ -15,7 +15,7 @@ import {
 } from "../rollback/alternatives.ts";
 import { FilesGone, goneFilesAdvice } from "../rollback/gone_files.ts";
 import { checkRoutes } from "../rollback/guard.ts";
-import { quoted, releasesOf, undoneBy } from "../rollback/history.ts";
+import { quoted, undoneBy } from "../rollback/history.ts";
 import { knownVersions } from "../rollback/named_version.ts";
 import { rollbacksOf } from "../rollback/outcomes.ts";
 import { decideRetention, leftOutBy } from "../rollback/retention.ts";
@@ -99,7 +99,7 @@ export class RollbackAdvice {
   /** The first of these versions that is safe to restore, and whose payload and files still exist. */
   async #firstPossible(versions: readonly VersionIdentity[]): Promise<Suggestion | undefined> {
     const { history } = this.#facts;
-    const known = knownVersions(history, releasesOf(history));
+    const known = knownVersions(history);
     const safe = versions.values().flatMap((version) => {
       const word = labelOf(version, known);
       const routes = attempt(() => this.#safeRoutesTo(word));

@@ -132,7 +132,7 @@ async function describeRoutes(
 ): Promise<Omit<RollbackPlan, "retains" | "running">> {
   const main = identityOf(settings);
   const releases = releasesOf(history);
-  const known = [...knownVersions(history, releases), ...mark.versions];
+  const known = [...knownVersions(history), ...mark.versions];
   const runs = [...history.hosts.values()].flatMap((host) => host.runs);
   const originOf = (identity: VersionIdentity): Origin => {
     const isOne = (each: { readonly version?: string }) => isCompatible(identityOf(each), identity);
