@@ -7,11 +7,11 @@ import { type ServiceCopy, tagsOf } from "../../base/service_copy.ts";
 import { hasLeft } from "../../peers/roster.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
-import type { Tags } from "../../checks/check_spec.ts";
 import { encodeLease, type Lease } from "../leases/lease.ts";
 import type { LeaseChannel } from "../leases/rollout_lease.ts";
 import { isAtWork } from "../model/phases.ts";
 import type { Settings } from "../model/request.ts";
+import type { Tagged } from "../model/tag_filters.ts";
 import { absentHosts } from "../peers/absent_hosts.ts";
 import { type HostFacts, NO_STAMP, PLAN } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
@@ -103,18 +103,11 @@ export class Fleet implements LeaseChannel {
     if (facts === undefined) return void this.#silent.add(member);
     this.#silent.delete(member);
     this.#answeredMs.set(member, askedMs);
-    this.#store(member, facts);
-    return facts;
-  }
-
-  /**
-   * An agent that is leaving to reboot no longer reports any handlers or services. Keep its earlier facts, because its
-   * run is still interrupting those services.
-   */
-  #store(member: string, facts: HostFacts): void {
+    // An agent that is leaving to reboot no longer reports any handlers or services. Keep its earlier facts, because
+    // its run is still interrupting those services.
     const known = facts.isLeaving ? this.facts.get(member) : undefined;
-    if (known !== undefined) return void this.facts.set(member, { ...known, isLeaving: true });
-    this.facts.set(member, facts);
+    this.facts.set(member, known === undefined ? facts : { ...known, isLeaving: true });
+    return facts;
   }
 
   /** Asks all members about the event's secrets. Call this after {@linkcode findMembers}. */
@@ -133,13 +126,14 @@ export class Fleet implements LeaseChannel {
     }
   }
 
-  /** The tags used to select a member. A tag controlled by a health check counts even while the check is failing. */
-  tagsOf({ name, tags, copies = [] }: MemberRecord): Tags {
+  /** A member with its tags for selection. A tag controlled by a health check counts even while the check is failing. */
+  tagged({ name, tags, copies = [] }: MemberRecord): Tagged {
     const told = this.facts.get(name)?.tags;
     const repaired = copies.map((copy) =>
       copy.state === "failing" ? { ...copy, state: "passing" as const } : copy
     );
-    return new Map([...tags, ...told === undefined ? tagsOf(repaired) : Object.entries(told)]);
+    const checked = told === undefined ? tagsOf(repaired) : Object.entries(told);
+    return { name, tags: new Map([...tags, ...checked]) };
   }
 
   isUnsupported(member: MemberRecord): boolean {

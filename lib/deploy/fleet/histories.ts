@@ -9,7 +9,7 @@ import { encodePayload, versionIn } from "../../retained/entry.ts";
 import { isValidOutcome } from "../model/release_outcome.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
-import { HISTORY, type HostFacts, PAYLOAD } from "../peers/calls.ts";
+import { HISTORY, PAYLOAD } from "../peers/calls.ts";
 import { askTwice } from "../../peers/peer_calls.ts";
 import { type DeploymentHistory, type MemberHistory, quoted, withLateCatchUps } from "../rollback/history.ts";
 import type { Fleet } from "./fleet.ts";
@@ -21,15 +21,19 @@ const HOLDERS_MAX = 8;
 
 /** Collects the history of this member and of every member that has reported its facts. */
 export async function askHistory(
-  leader: LeaderContext,
+  { cluster, retained }: LeaderContext,
   { facts, members }: Fleet,
   settings: Settings,
 ): Promise<DeploymentHistory> {
-  const { cluster, retained } = leader;
   const { name } = settings;
-  const ask = (member: string) => askTwice(() => askMember(leader, member, name, facts.get(member)));
+  const ask = async (member: string): Promise<MemberHistory | undefined> => {
+    // The local member may have no facts, and a library member does not answer.
+    const takesFiles = facts.get(member)?.takesFiles ?? false;
+    const reply = await cluster.calls.ask(member, HISTORY, { name });
+    return reply && { ...reply, member, outcomes: reply.outcomes.filter(isValidOutcome), takesFiles };
+  };
   const asked = new Set([cluster.self, ...facts.keys()]);
-  const answers = await cluster.calls.askEach([...asked], ask);
+  const answers = await cluster.calls.askEach([...asked], (member) => askTwice(() => ask(member)));
   const targets = new Set(members.targets);
   const isSilent = (member: MemberRecord) => {
     const told = facts.get(member.name);
@@ -58,21 +62,6 @@ export async function askHistory(
     hasOtherTargets: members.outside.length > 0,
     value: entry && { ...identityOf(withFiles ?? { version }), revision: entry.revision },
   }));
-}
-
-/**
- * @param facts may be undefined for the local member.
- * @returns undefined if the member does not answer, or is a library member.
- */
-export async function askMember(
-  { cluster: { calls } }: LeaderContext,
-  member: string,
-  name: string,
-  facts: HostFacts | undefined,
-): Promise<MemberHistory | undefined> {
-  const takesFiles = facts?.takesFiles ?? false;
-  const reply = await calls.ask(member, HISTORY, { name });
-  return reply && { ...reply, member, outcomes: reply.outcomes.filter(isValidOutcome), takesFiles };
 }
 
 /** The payload of a version in base64. @throws {Error} if no host has it. */

@@ -41,8 +41,7 @@ export async function findMembers(
   const all = roster.members().toSorted((a, b) => compareBytewise(a.name, b.name));
   const wanted = new Set(filterNodes);
   const named = all.filter(({ name }) => wanted.size === 0 || wanted.has(name));
-  const tagged = (members: readonly MemberRecord[]) =>
-    members.map((member) => ({ member, name: member.name, tags: fleet.tagsOf(member) }));
+  const tagged = (members: readonly MemberRecord[]) => members.map((member) => fleet.tagged(member));
   const kept = new Set(alsoNodes);
   const select = async () => {
     // `-auto-rollback` acts only on the hosts that its rollout selected.
@@ -92,7 +91,7 @@ export async function findMembers(
 export function checkRecipients(fleet: Fleet, { namedFiles, filterTags }: Settings): void {
   if (namedFiles.length === 0) return;
   const recipients = fleet.members.selected.filter((member) => mayBeTarget(fleet, member))
-    .map((member) => ({ name: member.name, tags: fleet.tagsOf(member) }));
+    .map((member) => fleet.tagged(member));
   checkPlainWords(recipients, new Map(Object.entries(filterTags)));
 }
 
@@ -112,7 +111,7 @@ export async function selectedNames(
   const fleet = new Fleet(cluster, { name, version: "" });
   const wanted = new Set(filterNodes);
   const tagged = roster.members().filter(({ name }) => wanted.size === 0 || wanted.has(name))
-    .map((member) => ({ name: member.name, tags: fleet.tagsOf(member) }));
+    .map((member) => fleet.tagged(member));
   try {
     await new FilterCheck(clock).check(filterTags);
     return (await selectByTags(tagged, filterTags, clock)).map(({ name }) => name);
@@ -129,8 +128,7 @@ export async function hasLostTargets(
   targets: readonly string[],
 ): Promise<boolean> {
   if (Object.keys(filterTags).length === 0) return false;
-  const tagged = targets.flatMap((name) => roster.member(name) ?? [])
-    .map((member) => ({ name: member.name, tags: fleet.tagsOf(member) }));
+  const tagged = targets.flatMap((name) => roster.member(name) ?? []).map((member) => fleet.tagged(member));
   return (await selectByTags(tagged, new Map(Object.entries(filterTags)), clock)).length < tagged.length;
 }
 
