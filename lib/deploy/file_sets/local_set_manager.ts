@@ -9,7 +9,6 @@ import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
-import type { Tags } from "../../checks/check_spec.ts";
 import { fitting } from "../../peers/peer_calls.ts";
 import { sleep } from "../../support/timing.ts";
 import { changedNames, contentOf, type FileList } from "../../transfer/file_list.ts";
@@ -19,19 +18,16 @@ import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { AwaitedReport } from "../../report/deployments.ts";
 import type { SurvivingScripts } from "../../handlers/surviving_scripts.ts";
 import type { Serf } from "../../serf/serf.ts";
-import type { ExtraFile } from "../../support/extra_file.ts";
 import { type RetainedEntry, versionIn } from "../../retained/entry.ts";
 import { deploymentText } from "../model/labels.ts";
 import type { SentSet } from "../model/origins.ts";
 import { contentKey, separatesSecrets, shortHash } from "../model/sends.ts";
 import { chooseSecrets, type HostChoice } from "../secrets/host_choice.ts";
-import { LocalSecrets } from "../secrets/local_secrets.ts";
+import { LocalSecrets, type LocalSecretsOptions } from "../secrets/local_secrets.ts";
 import type { Settings } from "../model/request.ts";
 import { isSameRevision, type Revision } from "../../retained/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
-import type { Cluster } from "../peers/cluster.ts";
-import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../../retained/retained_values.ts";
 import { CatchUpPrefetcher } from "./catch_up_prefetcher.ts";
 import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
@@ -54,19 +50,12 @@ const KNOWN_BYTES_MAX = 32_000;
 const REJOIN_TRIES = 15;
 const REJOIN_PAUSE_MS = 2_000;
 
-export interface LocalSetManagerOptions {
-  readonly cluster: Cluster;
+export interface LocalSetManagerOptions extends Omit<LocalSecretsOptions, "store"> {
   readonly support: FileSupport;
   readonly serf: Serf;
   readonly survivors: SurvivingScripts;
-  readonly extras: ExtraFile;
-  readonly records: Records;
   readonly retained: RetainedValues;
   readonly logger: Logger;
-  /** The handlers that match a rollout of this event. */
-  handlersOf(name: string): readonly EventHandler[];
-  /** The tags of all configured health checks. */
-  checkTags(): Tags;
   /** Called when a catch-up's files become ready or overdue. */
   onChanged(): void;
 }

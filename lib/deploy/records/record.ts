@@ -69,7 +69,7 @@ const RUN = objectOf({
 }, ["revision", "payload", "restart"]);
 
 /** The fields of a run in `SNAPSHOT.extra`. All are optional. */
-export const RUN_EXTRAS = objectOf({
+const EXTRA_FIELDS = {
   cause: CAUSE,
   files: SENT_SET,
   /** Has an entry for each name that was a secret at the time. A secret inside `files` was not used. */
@@ -95,20 +95,9 @@ export const RUN_EXTRAS = objectOf({
   otherFailure: objectOf({ text: TEXT, version: TEXT }),
   /** The health checks that have not passed since this run succeeded, because it did not wait for a drained service. */
   unverified: objectOf({ checks: listOf(TEXT), targets: listOf(TEXT), ...LIMIT_FIELDS }),
-}, [
-  "otherFailure",
-  "unverified",
-  "cause",
-  "files",
-  "secrets",
-  "intent",
-  "eventRevision",
-  "hasNotBegun",
-  "isRefused",
-  "lostServices",
-  "awaited",
-  "currentAt",
-]);
+};
+export const EXTRA_KEYS = Object.keys(EXTRA_FIELDS) as (keyof typeof EXTRA_FIELDS)[];
+export const RUN_EXTRAS = objectOf(EXTRA_FIELDS, EXTRA_KEYS);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export type RecordedFiles = Pick<RecordedRun, "files" | "secrets">;

@@ -2,7 +2,7 @@
 import { listOf, NUMBER, objectOf, toStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { RUNS_MAX } from "./marked_runs.ts";
-import { type NameRecord, type RecordedRun, RUN_EXTRAS } from "./record.ts";
+import { EXTRA_KEYS, type NameRecord, type RecordedRun, RUN_EXTRAS } from "./record.ts";
 
 const PREFIX = "run ";
 const KEPT_PREFIX = "runs of ";
@@ -37,7 +37,7 @@ export class RunExtras {
   }
 
   put(name: string, run: RecordedRun): void {
-    const hasFields = Object.keys(RUN_EXTRAS.properties!).some((key) => key in run);
+    const hasFields = EXTRA_KEYS.some((key) => key in run);
     this.#file.set(
       keyOf(name, run),
       hasFields ? toStored(VALUE, { atMs: run.atMs, fields: run }) : undefined,

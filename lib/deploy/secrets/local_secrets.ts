@@ -59,6 +59,7 @@ export interface LocalSecretsOptions {
   readonly extras: ExtraFile;
   readonly records: Records;
   readonly store: SecretStore;
+  /** The handlers that match a rollout of this event. */
   handlersOf(name: string): readonly EventHandler[];
   /** The tags of all configured health checks. */
   checkTags(): Tags;
