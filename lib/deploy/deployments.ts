@@ -44,7 +44,7 @@ import { Records, type RecordStorage } from "./records/records.ts";
 import { checkDeployable, RetainedValues } from "../retained/retained_values.ts";
 import type { StopOthers } from "./rollback_plan/rollback_settings.ts";
 import { type DiskReport, HostReport } from "./status/host_report.ts";
-import { StopAnswers } from "./status/stop_answers.ts";
+import { serveStops } from "./status/stop_answers.ts";
 import type { Survey } from "./status/survey.ts";
 import { SurveyAnswers } from "./status/survey_answers.ts";
 
@@ -128,7 +128,7 @@ export class Deployments implements RunAdmitter {
     const target = new RolloutTarget(host, this.#state, this.#deployer);
     target.serve();
     new SurveyAnswers(host, this.#state, this.#leader).serve();
-    new StopAnswers(host, this.#state, this.#leader, target.process).serve();
+    serveStops(host, this.#state, this.#leader, target.process);
     this.survey = once(async () => new (await import("./status/survey.ts")).Survey(context));
     this.#warnOfHandlers();
   }
