@@ -28,17 +28,8 @@ export function countedChecks(
   ) ?? [];
 }
 
-/** The names of the checks for these targets that would count if an operator had not drained their services. */
-export function drainedChecks(services: HostServices, targets: readonly string[]): string[] {
-  return drainedSpecs(services, targets).map(({ name }) => name);
-}
-
-/** The services of the {@linkcode drainedChecks}. */
-export function drainedServices(services: HostServices, targets: readonly string[]): string[] {
-  return [...new Set(drainedSpecs(services, targets).flatMap(({ tags }) => [...tags.keys()]))];
-}
-
-function drainedSpecs(services: HostServices, targets: readonly string[]): CheckSpec[] {
+/** The checks for these targets that would count if an operator had not drained their services. */
+export function drainedChecks(services: HostServices, targets: readonly string[]): CheckSpec[] {
   const counted = servicesOf(services, targets);
   return services.checks?.specs.filter((spec) =>
     !spec.mayFail && counted(spec).length === 0 &&

@@ -17,10 +17,6 @@ export class OpenRuns {
     return [...this.#nonEventRuns];
   }
 
-  get ended(): readonly Run[] {
-    return this.#ended;
-  }
-
   get all(): Run[] {
     return [...this.#nonEventRuns, ...this.#events.values().flatMap((runs) => runs)];
   }

@@ -173,7 +173,7 @@ export class PostRunMonitor {
   #updateStarting(name: string, { targets, limits, starting, passedMs }: Watch): void {
     const { clock, records, services } = this.#host;
     const notPassing = services.checks?.notPassing(targets) ?? [];
-    const drained = drainedChecks(services, targets);
+    const drained = drainedChecks(services, targets).map((check) => check.name);
     const count = starting.size;
     for (const [check, undrainedMs] of starting) {
       if (!notPassing.includes(check)) {

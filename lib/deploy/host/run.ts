@@ -44,6 +44,7 @@ interface HandlerTask {
 
 export class Run {
   readonly request: RunRequest;
+  scope: Scope;
   /** On the monotonic clock. */
   readonly openedMs: number;
   readonly output = new RunOutput();
@@ -58,7 +59,6 @@ export class Run {
   readonly #interrupted = Promise.withResolvers<void>();
   readonly #scripts = new AbortController();
   #phase: RunPhase;
-  #scope: Scope;
   #restart: Restart | undefined;
   #failure: Failure | undefined = undefined;
   #interruption: Failure | undefined = undefined;
@@ -81,16 +81,12 @@ export class Run {
     this.#record = new RunRecord(host, owner.installs, request, recorded);
     this.#phase = recorded === undefined ? "starting" : "restarting";
     this.#restart = recorded?.restart;
-    this.#scope = recorded?.restart ?? { drains: [], checks: [] };
+    this.scope = recorded?.restart ?? { drains: [], checks: [] };
     if (recorded !== undefined) this.output.restore(recorded.output);
   }
 
   get phase(): RunPhase {
     return this.#phase;
-  }
-
-  get scope(): Scope {
-    return this.#scope;
   }
 
   /** Defined while a restart is expected, and after it. */
@@ -174,10 +170,6 @@ export class Run {
     if (settle !== undefined) await settle();
     this.#failure = failure;
     this.#move(phase);
-  }
-
-  setScope(scope: Scope): void {
-    this.#scope = scope;
   }
 
   /** Call this before the handlers start, if any of them may restart the agent or the host. */
@@ -322,7 +314,7 @@ export class Run {
   /** Updates the run's recorded state. Does nothing if the run is not recorded. */
   #write(state: Result, failure?: Failure): void {
     if (this.#isClosed) return;
-    const lostServices = state === "failed" ? withoutCheck(this.#host.services, this.#scope.checks) : [];
+    const lostServices = state === "failed" ? withoutCheck(this.#host.services, this.scope.checks) : [];
     this.#record.change(({ restart: _, ...run }) => ({
       ...run,
       ...lostServices.length > 0 && { lostServices },

@@ -175,7 +175,7 @@ export class RunSteps {
     const { services, startFault } = this.#host;
     const run = this.#run;
     const { name } = run.request;
-    run.setScope({ drains: drainedBy(handlers), checks: targetsToProve(this.#host, name, handlers) });
+    run.scope = { drains: drainedBy(handlers), checks: targetsToProve(this.#host, name, handlers) };
     const lost = lostServices(this.#host, name, handlers);
     const unknown = withoutCheck(services, run.scope.checks).find((service) => !lost.includes(service));
     if (unknown !== undefined) {
@@ -249,7 +249,7 @@ export class RunSteps {
   async #drain(handlers: readonly EventHandler[], isUnused: boolean): Promise<void> {
     const run = this.#run;
     // The handlers may have changed since the scope was set. Drain only for the ones that were verified and prepared.
-    run.setScope({ ...run.scope, drains: drainedBy(handlers) });
+    run.scope = { ...run.scope, drains: drainedBy(handlers) };
     run.enter("draining");
     const sent = this.#publishHolds();
     if (isUnused || this.#host.services.namesOf(run.scope.drains).length === 0) return;
