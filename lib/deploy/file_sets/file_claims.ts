@@ -24,7 +24,7 @@ const KEY = "files claimed";
  * accepting connections.
  */
 const LIST_MS = 30_000;
-const NOT_BEGUN: Progress = { presentBytes: 0, isWhole: false, idleMs: 0, failure: "" };
+export const NOT_BEGUN: Progress = { presentBytes: 0, isWhole: false, idleMs: 0, failure: "" };
 
 /** The owner of the claims. */
 export interface SetOwner {

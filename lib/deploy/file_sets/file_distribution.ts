@@ -10,6 +10,7 @@ import { sleep } from "../../support/timing.ts";
 import type { TransferView } from "../model/transfer_view.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { OFFER, OFFER_MS, STALL_MS } from "./calls.ts";
+import { NOT_BEGUN } from "./file_claims.ts";
 import { PollPause } from "./poll_pause.ts";
 
 /** Limits the leader's polling rate in a large cluster. */
@@ -77,7 +78,7 @@ export class FileDistribution {
     if (found === undefined) return;
     this.#set = found.set;
     this.#claim = found.claim;
-    const fresh = { presentBytes: 0, isWhole: false, idleMs: 0, failure: "", heardAtMs: clock.nowMs() };
+    const fresh = { ...NOT_BEGUN, heardAtMs: clock.nowMs() };
     for (const member of members) this.#hosts.set(member, fresh);
     clock.arm(this.#renewal, OFFER_MS / 3);
     await this.#ask(members);

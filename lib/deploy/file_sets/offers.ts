@@ -8,7 +8,7 @@ import { Timer } from "../../base/timer_heap.ts";
 import { type FileSet, isValidSet } from "../../transfer/file_set.ts";
 import type { Claim, Progress } from "../../transfer/file_sets.ts";
 import { type OFFER, OFFER_MS } from "./calls.ts";
-import type { FileClaims } from "./file_claims.ts";
+import { type FileClaims, NOT_BEGUN } from "./file_claims.ts";
 
 const OFFERS_MAX = 16;
 
@@ -38,11 +38,11 @@ export class Offers {
     const copies = this.#copiesFor(name);
     if (set === undefined || !isValidSet(set) || copies === 0) {
       if (!this.#open.get(id)?.isLasting) this.#end(id);
-      return refusal("it does not accept files");
+      return { ...NOT_BEGUN, failure: "it does not accept files" };
     }
     if (this.#open.get(id)?.claim.set.digest !== set.digest) this.#end(id);
     if (!this.#open.has(id) && this.#open.size >= OFFERS_MAX) {
-      return refusal(`it is already fetching ${OFFERS_MAX} other file sets`);
+      return { ...NOT_BEGUN, failure: `it is already fetching ${OFFERS_MAX} other file sets` };
     }
     const offer = this.#open.get(id) ??
       { claim: this.#claims.claim(set, from, { copies }), timer: new Timer(() => this.#end(id)) };
@@ -70,8 +70,4 @@ export class Offers {
     this.#clock.disarm(offer.timer);
     offer.claim.release();
   }
-}
-
-function refusal(failure: string): Progress {
-  return { presentBytes: 0, isWhole: false, idleMs: 0, failure };
 }
