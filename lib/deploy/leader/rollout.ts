@@ -353,9 +353,7 @@ export class Rollout {
     const { lease, batchLease } = this.#leases;
     const { event, deadline, isFailure, mustRollBack } = this.#controller;
     const state = this.#state;
-    for (const target of state.trackers) {
-      target.abandon("the rollout ended before this host reported a result");
-    }
+    for (const target of state.trackers) target.abandon();
     await Promise.all(state.trackers.map(({ reported }) => reported));
     await this.#controller.confirmRollback();
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.revision === event.revision;

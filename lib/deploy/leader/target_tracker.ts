@@ -194,10 +194,10 @@ export class TargetTracker {
   }
 
   /** Stops tracking a host that has no result yet. */
-  abandon(why: string): void {
+  abandon(): void {
     if (!isOpen(this.#phase)) return;
     if (this.#run === undefined) this.#phase = "pending";
-    else this.#end(unknown(why));
+    else this.#end(unknown("the rollout ended before this host reported a result"));
   }
 
   get #elapsedMs(): number {

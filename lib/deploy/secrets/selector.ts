@@ -26,11 +26,7 @@ export async function selectorOf(
     const matching = await selectByTags(selected, new Map(Object.entries(tags)), clock);
     if (matching.length === selected.length) return { tags };
   }
-  return selectorOfNames(selected.map(({ name }) => name));
-}
-
-export function selectorOfNames(names: readonly string[]): Selector {
-  const nodes = names.toSorted();
+  const nodes = selected.map(({ name }) => name).sort();
   if (nodes.length > NODES_MAX) {
     throw new Error(
       `A command that changes secrets can name at most ${NODES_MAX} hosts. Select them with -tag`,

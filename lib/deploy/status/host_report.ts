@@ -5,7 +5,6 @@
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { DeploymentReport } from "../../report/deployments.ts";
 import type { Installation, KeptSet, RunFailure } from "../../report/installations.ts";
-import type { DiskRoom } from "../../platform/platform.ts";
 import type { FileSupport } from "../file_sets/open_store.ts";
 import { usesOf } from "../file_sets/set_policy.ts";
 import { countedChecks, countedServices } from "../host/counted_checks.ts";
@@ -60,12 +59,13 @@ export class HostReport {
 
   /** Checks that the kept files are still on disk, and how much space is free. */
   async inspectDisk(): Promise<DiskReport> {
+    const { platform, directory } = this.#support;
     const keptSets = (await Promise.all(this.#names.map((name) => this.#keptSets(name)))).flat();
     const unremovedCopies = await this.#host.files.sets?.directory.unremoved() ?? [];
     return {
       ...keptSets.length > 0 && { keptSets },
       ...unremovedCopies.length > 0 && { unremovedCopies },
-      ...await this.#room(),
+      ...directory !== undefined && await (await platform.filePorts()).roomAt(directory),
     };
   }
 
@@ -127,11 +127,6 @@ export class HostReport {
         isPresent: await sets.isOnDisk(use.set),
       })),
     );
-  }
-
-  async #room(): Promise<DiskRoom | undefined> {
-    const { platform, directory } = this.#support;
-    return directory === undefined ? undefined : await (await platform.filePorts()).roomAt(directory);
   }
 }
 
