@@ -18,7 +18,7 @@ import type { RollbackRequest, RolloutRequest } from "../model/request.ts";
 import type { Revision } from "../../retained/revision.ts";
 import { requesterText } from "../model/run_text.ts";
 import type { StopReply } from "../peers/calls.ts";
-import { type LedRollout, LedRollouts } from "../records/led_rollouts.ts";
+import { type LedRollout, ledRollouts, saveLedRollout } from "../records/led_rollouts.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import type { StopOthers } from "../rollback_plan/rollback_settings.ts";
 import type { Rollout, RolloutListener } from "./rollout.ts";
@@ -48,7 +48,6 @@ export class Leader {
   readonly #listener: RolloutListener;
   readonly #logger: Logger;
   readonly #history: RolloutHistory;
-  readonly #led: LedRollouts;
   /** Oldest first. */
   #rollouts: readonly Rollout[] = [];
   #isResuming: boolean;
@@ -60,14 +59,13 @@ export class Leader {
     this.#context = context;
     this.#logger = logger;
     this.#history = history;
-    this.#led = new LedRollouts(context.extras);
     this.#listener = {
       onStarted: (rollout) => this.#onStarted(rollout),
       onRelease: (rollout) => this.#remember(rollout),
       onRestart: ({ name }, member) => history.onRestart(member, name),
       onEnded: (rollout) => this.#onEnded(rollout),
     };
-    const earlier = this.#led.all;
+    const earlier = ledRollouts(context.extras);
     const resumed = saved === ""
       ? Promise.resolve()
       : load().then(({ Rollout }) => Rollout.resume(this.#context, this.#listener, saved));
@@ -196,7 +194,7 @@ export class Leader {
     const { id, name, by, ...view } = rollout.view();
     const version = view.label ?? view.version;
     const { release, plan } = rollout;
-    this.#led.put({
+    saveLedRollout(this.#context.extras, id, {
       id,
       name,
       version,
@@ -208,9 +206,9 @@ export class Leader {
 
   /** Reports a rollout that was interrupted by this agent's restart and will not be resumed. */
   #onCut({ id, name, version, by, isRollback, release }: LedRollout): void {
-    const { cluster, records } = this.#context;
+    const { cluster, records, extras } = this.#context;
     if (release !== undefined) records.releases.cut(name, release, cluster.self);
-    this.#led.delete(id);
+    saveLedRollout(extras, id, undefined);
     this.#log(`A restart of this agent interrupted the rollout of ${deploymentText(name, version)}`);
     const entry = [
       "Stopped by the restart of its leader",
@@ -227,11 +225,11 @@ export class Leader {
     const { counts, remarks, results, exitCode } = rollout.outcome;
     const ended = this.#rollouts.filter((other) => other.isOver && other !== rollout);
     this.#rollouts = [...ended.slice(1 - ENDED_ROLLOUTS_MAX), rollout, ...this.#running];
-    const { cluster: { roster }, records } = this.#context;
+    const { cluster: { roster }, records, extras } = this.#context;
     // If the rollout ends because the agent is exiting, keep its entry, so that it is reported after the restart.
     if (roster.state === "shutdown" || roster.state !== "alive" && exitCode === 1) return;
     if (rollout.release !== undefined) records.releases.end(name, rollout.release, "ended");
-    this.#led.delete(rollout.plan.id);
+    saveLedRollout(extras, rollout.plan.id, undefined);
     this.#log(
       [`The rollout of ${deploymentText(name, version)} has ended`, end!.summary, end!.fault].filter(Boolean)
         .join(". "),

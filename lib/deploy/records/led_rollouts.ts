@@ -19,25 +19,15 @@ const LED_ROLLOUT = objectOf({
 }, ["release"]);
 export type LedRollout = Of<typeof LED_ROLLOUT>;
 
-export class LedRollouts {
-  readonly #extras: ExtraFile;
+export function ledRollouts(extras: ExtraFile): LedRollout[] {
+  return extras.keys(PREFIX).flatMap((key) => extras.get(key, LED_ROLLOUT) ?? []);
+}
 
-  constructor(extras: ExtraFile) {
-    this.#extras = extras;
-  }
-
-  get all(): LedRollout[] {
-    return this.#extras.keys(PREFIX).flatMap((key) => this.#extras.get(key, LED_ROLLOUT) ?? []);
-  }
-
-  /** Adds or replaces an entry. Saves it immediately, because the restart may be caused by a power failure. */
-  put(rollout: LedRollout): void {
-    this.#extras.set(PREFIX + rollout.id, rollout);
-    void this.#extras.save();
-  }
-
-  delete(id: number): void {
-    this.#extras.set(PREFIX + id, undefined);
-    void this.#extras.save();
-  }
+/**
+ * Adds or replaces an entry. Saves it immediately, because the restart may be caused by a power failure.
+ * @param rollout undefined to delete the entry.
+ */
+export function saveLedRollout(extras: ExtraFile, id: number, rollout: LedRollout | undefined): void {
+  extras.set(PREFIX + id, rollout);
+  void extras.save();
 }
