@@ -24,83 +24,76 @@ import {
 import type { Deployer } from "./deployer.ts";
 import type { Host } from "./host.ts";
 
-export class ReleaseAnswers {
-  readonly #host: Host;
-  readonly #deployer: Deployer;
+export function serveReleases(host: Host, deployer: Deployer): void {
+  const { cluster: { calls, order, self }, records } = host;
+  calls.serve(RECORD_RELEASE, ({ name, release, role }) => {
+    recordRelease(host, name, release, role);
+    return {};
+  });
+  calls.serve(RECORD_OUTCOME, ({ name, outcome }) => {
+    if (isValidName(name) && isValidOutcome(outcome)) {
+      order.observeStamp(name, revisionOfOutcome(outcome).stamp);
+      records.releases.addOutcome(name, outcome, self);
+    }
+    return {};
+  });
+  calls.serve(RECORD_RESULT, ({ name, rollout }) => {
+    if (isValidName(name)) records.lastRollouts.add(name, rollout);
+    return {};
+  });
+  calls.serve(MARK_RUNS, ({ name, mark }) => {
+    recordMark(host, deployer, name, mark);
+    return {};
+  });
+}
 
-  constructor(host: Host, deployer: Deployer) {
-    this.#host = host;
-    this.#deployer = deployer;
-  }
+export function releaseFacts(
+  { history, records: { releases } }: Host,
+  name: string,
+  identity: VersionIdentity,
+): Pick<HostFacts, "good" | "wasTakenBack" | "releaseStamp" | "lastTurn"> {
+  const good = history.goodVersion(name);
+  const newest = releases.newestRevision(name);
+  const lastTurn = history.lastTurn(name);
+  return {
+    ...good && { good },
+    ...history.isTakenBack(name, identity) && { wasTakenBack: true },
+    ...newest && { releaseStamp: newest.stamp },
+    ...lastTurn && { lastTurn },
+  };
+}
 
-  serve(): void {
-    const { cluster: { calls, order, self }, records } = this.#host;
-    calls.serve(RECORD_RELEASE, ({ name, release, role }) => {
-      this.record(name, release, role);
-      return {};
-    });
-    calls.serve(RECORD_OUTCOME, ({ name, outcome }) => {
-      if (isValidName(name) && isValidOutcome(outcome)) {
-        order.observeStamp(name, revisionOfOutcome(outcome).stamp);
-        records.releases.addOutcome(name, outcome, self);
-      }
-      return {};
-    });
-    calls.serve(RECORD_RESULT, ({ name, rollout }) => {
-      if (isValidName(name)) records.lastRollouts.add(name, rollout);
-      return {};
-    });
-    calls.serve(MARK_RUNS, ({ name, mark }) => {
-      this.#mark(name, mark);
-      return {};
-    });
-  }
+/** Records that a rollout has its turn on this host. */
+export function recordTurn(
+  host: Host,
+  { name, version, files, by, from, claims, request }: LeaseMessage,
+): void {
+  if (request === undefined || claims.length === 0) return;
+  const turn = { ...request, version, ...files && { files }, by, from };
+  if (isValidName(name) && isValidRelease(turn)) host.records.releases.onTurn(name, turn);
+}
 
-  facts(
-    name: string,
-    identity: VersionIdentity,
-  ): Pick<HostFacts, "good" | "wasTakenBack" | "releaseStamp" | "lastTurn"> {
-    const { history, records: { releases } } = this.#host;
-    const good = history.goodVersion(name);
-    const newest = releases.newestRevision(name);
-    const lastTurn = history.lastTurn(name);
-    return {
-      ...good && { good },
-      ...history.isTakenBack(name, identity) && { wasTakenBack: true },
-      ...newest && { releaseStamp: newest.stamp },
-      ...lastTurn && { lastTurn },
-    };
-  }
+export function recordRelease(host: Host, name: string, release: Release, role: Role): void {
+  if (!isValidName(name) || !isValidRelease(release)) return;
+  host.cluster.order.observeStamp(name, release.revision.stamp);
+  const { records: { releases, lastRollouts }, retained, files, clock } = host;
+  // The new release may replace the retained value. A later rollback still needs to know that the old value applied
+  // to every host.
+  const value = retained.table.valueOf(name);
+  if (value !== undefined) releases.promote(name, files.retainedOf(name) ?? identityOf(versionIn(value)));
+  releases.add(name, release, role, clock.wallMs());
+  const { revision: { stamp }, version, by, from } = release;
+  if (role !== "other") lastRollouts.add(name, { stamp, version, by, from });
+}
 
-  /** Records that a rollout has its turn on this host. */
-  onLease({ name, version, files, by, from, claims, request }: LeaseMessage): void {
-    if (request === undefined || claims.length === 0) return;
-    const turn = { ...request, version, ...files && { files }, by, from };
-    if (isValidName(name) && isValidRelease(turn)) this.#host.records.releases.onTurn(name, turn);
-  }
-
-  record(name: string, release: Release, role: Role): void {
-    if (!isValidName(name) || !isValidRelease(release)) return;
-    this.#host.cluster.order.observeStamp(name, release.revision.stamp);
-    const { records: { releases, lastRollouts }, retained, files, clock } = this.#host;
-    // The new release may replace the retained value. A later rollback still needs to know that the old value applied
-    // to every host.
-    const value = retained.table.valueOf(name);
-    if (value !== undefined) releases.promote(name, files.retainedOf(name) ?? identityOf(versionIn(value)));
-    releases.add(name, release, role, clock.wallMs());
-    const { revision: { stamp }, version, by, from } = release;
-    if (role !== "other") lastRollouts.add(name, { stamp, version, by, from });
-  }
-
-  #mark(name: string, mark: RollbackMark): void {
-    const { records, history } = this.#host;
-    if (!isValidName(name) || !isValidMark(mark)) return;
-    this.#host.cluster.order.observeStamp(name, mark.until!.stamp);
-    // A member that is not a target receives only the revision.
-    if (mark.versions.length === 0 && mark.to === undefined) return;
-    const runs = history.runsOf(name);
-    records.releases.mark(name, mark, (earlier) => runs.some((run) => isMarkedBy(earlier, run)));
-    // The rollback may change which file sets are needed.
-    this.#deployer.review();
-  }
+function recordMark(host: Host, deployer: Deployer, name: string, mark: RollbackMark): void {
+  const { records, history } = host;
+  if (!isValidName(name) || !isValidMark(mark)) return;
+  host.cluster.order.observeStamp(name, mark.until!.stamp);
+  // A member that is not a target receives only the revision.
+  if (mark.versions.length === 0 && mark.to === undefined) return;
+  const runs = history.runsOf(name);
+  records.releases.mark(name, mark, (earlier) => runs.some((run) => isMarkedBy(earlier, run)));
+  // The rollback may change which file sets are needed.
+  deployer.review();
 }
