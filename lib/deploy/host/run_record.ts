@@ -5,10 +5,8 @@ import { isOrdered } from "../../retained/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { withCursors } from "../records/handler_cursors.ts";
 import { type NameRecord, nextRun, type RecordedFiles, type RecordedRun } from "../records/record.ts";
-import type { Records } from "../records/records.ts";
 import { deploys } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
-import type { HostHistory } from "./host_history.ts";
 import { cursorFor, type DeploymentState, failedAttempt, isCopyOf } from "./verdict.ts";
 
 /** Returns false for a handler that does not affect the host's version, such as a logger. */
@@ -17,8 +15,7 @@ export type Installs = (handler: EventHandler, request: RunRequest) => boolean;
 export class RunRecord {
   /** Runs that were queued earlier, and that this run may overtake. Each gets its ID when its first handler starts. */
   runsAhead: readonly { readonly id: number | undefined }[] = [];
-  readonly #records: Records;
-  readonly #history: HostHistory;
+  readonly #host: Host;
   readonly #installs: Installs;
   readonly #request: RunRequest;
   #run: RecordedRun | undefined;
@@ -26,9 +23,8 @@ export class RunRecord {
   #hasBegunBefore = false;
 
   /** @param run the saved state, if the run is resuming after a restart. */
-  constructor({ records, history }: Host, installs: Installs, request: RunRequest, run?: RecordedRun) {
-    this.#records = records;
-    this.#history = history;
+  constructor(host: Host, installs: Installs, request: RunRequest, run?: RecordedRun) {
+    this.#host = host;
     this.#installs = installs;
     this.#request = request;
     this.#run = run;
@@ -61,7 +57,7 @@ export class RunRecord {
       const cursor = cursorFor(this.#request, handler, deployment);
       if (cursor !== undefined) record = withCursors(record, [handler], cursor);
     }
-    this.#records.put(record, this.#run);
+    this.#host.records.put(record, this.#run);
   }
 
   /** Records that these handlers are starting. @param restart the state needed to resume the run after a restart. */
@@ -94,7 +90,7 @@ export class RunRecord {
       ...files,
       hasNotBegun: true,
     };
-    this.#records.put(deployment.record, this.#run);
+    this.#host.records.put(deployment.record, this.#run);
   }
 
   /** Records that no handler actually started, even though {@linkcode begin} was called. */
@@ -105,14 +101,14 @@ export class RunRecord {
   /** Changes the recorded run. It does nothing if there is none, or if a later attempt has taken over its entry. */
   change(change: (run: RecordedRun) => RecordedRun): void {
     if (this.#run === undefined) return;
-    const record = this.#records.of(this.#request.name);
+    const record = this.#host.records.of(this.#request.name);
     const { id, retries, atMs } = this.#run;
     const stored = record.runs.find((run) => run.id === id);
     if (stored !== undefined && stored.retries !== retries) return;
     // After a restart, run_sets_backup.ts may have restored the set, and the secrets may have been migrated.
     const { files, secrets } = stored?.atMs === atMs ? stored : {};
     this.#run = change({ ...this.#run, ...files && { files }, ...secrets && { secrets } });
-    this.#records.put(record, this.#run);
+    this.#host.records.put(record, this.#run);
   }
 
   /**
@@ -129,7 +125,7 @@ export class RunRecord {
       ? this.runsAhead.some(({ id }) => id === last.id)
       : isNewer(run.revision, last.revision);
     if (!isOlder) return;
-    this.#records.drop(record.name, run.id);
+    this.#host.records.drop(record.name, run.id);
     this.#run = { ...run, id: nextRun(record, wallMs).id };
   }
 
@@ -154,7 +150,7 @@ export class RunRecord {
       by,
       from,
       ...isOrdered(revision) && { revision: revision! },
-      ...this.#history.reasonOf(this.#request, isOrdered(revision) ? revision : undefined, files),
+      ...this.#host.history.reasonOf(this.#request, isOrdered(revision) ? revision : undefined, files),
       ...failed && { retries: failed.retries + 1 },
       // All attempts of a catch-up share one entry, so that retries do not push out earlier payloads.
       ...failed && failed === record.runs.at(-1) && { id: failed.id },
