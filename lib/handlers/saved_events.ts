@@ -64,6 +64,7 @@ export class SavedEvents {
       journal.records = () => [...this.#records(), ...allBackups().map(encodeBackup)];
     };
     keep(() => restored);
+    journal.hasQueued = () => this.#waiting.size > 0;
     this.backups = { restored, keep, append: (backup) => journal.append(encodeBackup(backup)) };
     if (malformed === 0) return;
     logger.log(

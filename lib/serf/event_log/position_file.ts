@@ -41,6 +41,8 @@ export interface EventJournal {
   readonly discarded: readonly unknown[];
   /** Supplies the full set of records to keep when the file is rewritten. Returns `restored` by default. */
   records: () => readonly unknown[];
+  /** True while a delivered event has not been handled, so that it would be lost along with the records. */
+  hasQueued: () => boolean;
   /** Appends a JSON value. It is written on the same line as the other changes from this event loop turn. */
   append(record: unknown): void;
   /**
@@ -54,6 +56,7 @@ export class PositionFile implements EventJournal {
   readonly restored: readonly unknown[];
   readonly discarded: readonly unknown[];
   records = (): readonly unknown[] => this.restored;
+  hasQueued = (): boolean => this.restored.length > 0;
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
   readonly #file: StateFile;
@@ -81,8 +84,7 @@ export class PositionFile implements EventJournal {
   #isOutdated = true;
 
   /**
-   * @param onSaved called with the saved Lamport time once the position file is on disk. The snapshot waits for this
-   *   call, because the next start rejects a position file that is behind the snapshot, along with its records.
+   * @param onSaved called with a Lamport time once the snapshot may record it.
    */
   constructor(
     engine: SerfEngine,
@@ -154,7 +156,7 @@ export class PositionFile implements EventJournal {
     for (const timer of [this.#heartbeat, this.#syncPause]) this.#engine.clock.disarm(timer);
     const lTime = this.#clock;
     this.#file.close((error) => {
-      if (error === undefined) this.#onSaved(lTime);
+      this.#onSynced(lTime, error);
       done();
     });
   }
@@ -200,8 +202,16 @@ export class PositionFile implements EventJournal {
     this.#isSynced = true;
     this.#file.sync((error) => {
       this.#isSyncing = false;
-      if (error === undefined) this.#onSaved(lTime);
+      this.#onSynced(lTime, error);
     });
+  }
+
+  /**
+   * The next start rejects a position file that is behind the snapshot, along with its queued events. If there are none,
+   * the snapshot advances even after an error. Otherwise, an event that rebooted the host would be delivered again.
+   */
+  #onSynced(lTime: LamportTime, error: StorageError | undefined): void {
+    if (error === undefined || !this.hasQueued()) this.#onSaved(lTime);
   }
 
   #content(): Uint8Array {

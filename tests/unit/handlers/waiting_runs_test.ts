@@ -222,13 +222,25 @@ for (const fate of ["completes", "never ends"]) {
 Deno.test("the snapshot's event time catches up once the events file has room again", async () => {
   const life = await Life.start(X);
   life.disk.capacityBytes = 0;
-  await life.send(["0"]);
+  await life.send(["0", "1"]);
   await pass(life.platform, 2_000);
   equal(life.snapshotEventTime, 0);
   life.disk.repair();
   await pass(life.platform, 32_000);
   ok(life.snapshotEventTime > 0);
 });
+
+for (const passedMs of [0, 2_000]) {
+  Deno.test(`the snapshot records an event whose run the events file cannot, ${passedMs} ms before a stop`, async () => {
+    const life = await Life.start(X);
+    life.disk.capacityBytes = 0;
+    await life.send(["reboot"]);
+    deepEqual(life.running, ["reboot"]);
+    if (passedMs > 0) await pass(life.platform, passedMs);
+    else life.stop();
+    ok(life.snapshotEventTime > 0);
+  });
+}
 
 Deno.test("a run that is still waiting for the disk at shutdown starts after the restart", async () => {
   const life = await Life.start(X);
