@@ -55,9 +55,7 @@ export async function prepare(context: StepContext): Promise<void> {
   const known = versions.find(deployment.digest);
   const path = known?.path ?? versions.nextPath();
   const replaced = replacedBy(path, versions);
-  // A restart switches directories too, if this host has missed a change of `.env`.
-  const mayRefuse = !isUrgent(deployment) && !deployment.isRepeat;
-  if (replaced !== undefined && mayRefuse) await requireNoDataLeftBehind(replaced, context);
+  if (replaced !== undefined && !isUrgent(deployment)) await requireNoDataLeftBehind(replaced, context);
   for (const surplus of versions.surplus(path)) await removeTree(surplus, context);
   if (known === undefined) await receiveArchive(path, deployment.archiveBytes, context);
   const work = { ...context, signal: caller.watch() };

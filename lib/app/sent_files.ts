@@ -12,7 +12,6 @@ import { checkTextSize } from "./saved_text.ts";
 export const DEPLOYMENT = objectOf({
   label: described(TEXT, "The payload, for messages."),
   trigger: described(TEXT, "The value of SERF_TRIGGER."),
-  isRepeat: described(FLAG, "True if SERF_REPEAT is set, as in a restart."),
   digest: described(TEXT, "A hash of the archive and .env."),
   archiveBytes: NUMBER,
   hasEnv: FLAG,
@@ -20,7 +19,7 @@ export const DEPLOYMENT = objectOf({
 });
 export type Deployment = Of<typeof DEPLOYMENT>;
 
-export interface SentFiles extends Omit<Deployment, "label" | "trigger" | "isRepeat"> {
+export interface SentFiles extends Omit<Deployment, "label" | "trigger"> {
   readonly archivePath: string;
 }
 

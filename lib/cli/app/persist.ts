@@ -158,7 +158,8 @@ async function move(
   await restart(undoes, "The processes did not come back, and the files could not be moved back");
   throw new CommandFailure(
     `The processes did not come back, so the move was undone. See 'serf app logs ${app}'. ` +
-      "If the application refuses links, as Deno's SQLite does, make it open the database in DATA_DIR",
+      "If the application refuses links, as Deno's SQLite does, make it open the database in DATA_DIR. " +
+      "If it is only slow to start, raise its handler's check_timeout, and try again",
   );
 }
 

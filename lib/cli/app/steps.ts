@@ -98,9 +98,5 @@ async function deploymentRequest(platform: Platform): Promise<[Deployment, Async
   const { archivePath, ...files } = await readSentFiles(directory);
   const payload = new TextDecoder().decode(await platform.readPayload("-")).trim();
   const label = printableLine(payload.slice(0, LABEL_LENGTH_MAX)) || "the version";
-  const trigger = platform.env("SERF_TRIGGER") ?? "";
-  return [
-    { ...files, label, trigger, isRepeat: Boolean(platform.env("SERF_REPEAT")) },
-    chunksOf(archivePath),
-  ];
+  return [{ ...files, label, trigger: platform.env("SERF_TRIGGER") ?? "" }, chunksOf(archivePath)];
 }

@@ -41,13 +41,13 @@ class Host {
     return { label: name, directory: `${directory}/files` };
   }
 
-  async call(step, { label, directory, isRepeat = false }, trigger = "rollout") {
+  async call(step, { label, directory }, trigger = "rollout") {
     const { archivePath, ...files } = await readSentFiles(directory);
     const listener = await platform.listenUnix(`${this.root}/socket`, 0o600);
     this.ended = listener.accept().then((connection) => this.#serve(step, connection));
     this.connection = await platform.dialUnix(`${this.root}/socket`);
     let output = "";
-    const request = { ...files, label, trigger, isRepeat };
+    const request = { ...files, label, trigger };
     const isOk = await callStep(this.connection, request, chunksOf(archivePath), (text) => output += text);
     await this.ended;
     listener.close();

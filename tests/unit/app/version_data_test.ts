@@ -58,10 +58,7 @@ testHost("uploads fail a rollout before the build, but not a restart, rollback o
     match(await host.deploy(v2, trigger), /stay behind in .*: media\/2027\/01\/a\.jpg, /);
     await host.deploy(v1);
   }
-  const rotated = await host.pack("v1", { env: "A=missed" });
-  await host.refusal(rotated);
-  match(await host.deploy({ ...rotated, isRepeat: true }), /stay behind in .*: media\/2027\/01\/a\.jpg, /);
-  await host.deploy(v1, "rollback");
+  await host.refusal(await host.pack("v1", { env: "A=missed" }));
   host.disposable = ["state.json"];
   equal(await persist(host, "media"), "");
   equal(await host.deploy(v2), "installed v2\n");
