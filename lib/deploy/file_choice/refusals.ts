@@ -68,7 +68,8 @@ function findOutdated(
   const firstOf = (payload: string | undefined) => releases.findIndex(({ version }) => version === payload);
   const last = releases.findLast(({ version }) => version === settings.version);
   if (last === undefined || namesVersion(command)) return undefined;
-  const wasRolledBack = rollbacksOf(history, last).length > 0;
+  // If the version came with nothing but secrets, as an image's tag may, this command is the only way to retry it.
+  const wasRolledBack = rollbacksOf(history, last).length > 0 && !(last.namedFiles?.length && !last.files);
   const running = Map.groupBy(takers.filter(presentRunOf), (host) => presentRunOf(host)!.version ?? "");
   const isOutdatedBy = (other: string) =>
     other !== settings.version && (wasRolledBack || firstOf(other) > firstOf(settings.version));

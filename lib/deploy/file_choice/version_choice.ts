@@ -84,7 +84,7 @@ export class VersionChoice {
     const names = this.#codeIn(namesIn(first.set));
     const files = first.set.id;
     const keptNames = namesIn(first.set).filter((file) => !this.#secrets.has(file));
-    const kept = keepFiles && { kept: { from: labelOf({ version, files }), names: keptNames } };
+    const kept = keepFiles && { kept: { from: files && labelOf({ version, files }), names: keptNames } };
     const isShared = ids.length === 1 || takers.some(({ runs }) => !runningWith(runs, version));
     if (second !== undefined && (isShared || settings.retain)) {
       throw new Error(this.#severalBuildsText(builds));

@@ -42,6 +42,8 @@ export interface SelectedMembers {
   /** The members with a handler, inside and outside the selection respectively. Only members that were asked count. */
   readonly targets: readonly string[];
   readonly outside: readonly string[];
+  /** True if the filters may leave out a host that this agent doesn't list, because it has restarted since. */
+  readonly omitsUnlisted?: boolean;
   readonly warnings: readonly string[];
 }
 

@@ -5,7 +5,7 @@
 import { compareBytewise } from "../../base/go_text.ts";
 import { askTwice } from "../../peers/peer_calls.ts";
 import { hasLeft, isCallable } from "../../peers/roster.ts";
-import type { RetainedEntry } from "../../retained/entry.ts";
+import { type RetainedEntry, versionIn } from "../../retained/entry.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
@@ -29,7 +29,7 @@ export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
  * @throws {Error} if the selection is invalid, or probably not what the user meant.
  */
 export async function findMembers(
-  { cluster: { roster, clock, calls }, retained }: LeaderContext,
+  { cluster: { roster, clock, calls }, retained, records }: LeaderContext,
   fleet: Fleet,
   { filterNodes, alsoNodes, ...settings }: Settings,
   asksAll: boolean,
@@ -72,11 +72,20 @@ export async function findMembers(
   for (const { name } of [...selected, ...down]) fleet.everSelected.add(name);
   const isTarget = ({ name }: MemberRecord) => fleet.facts.get(name)?.isTarget;
   const targets = [...selected].filter(isTarget);
+  const { releases } = records.releases.of(settings.name);
+  const value = retained.table.valueOf(settings.name);
+  const since = releases.findLastIndex(({ version }) => value && version === versionIn(value).version);
+  const known = [
+    ...releases.slice(Math.max(0, since)).flatMap(({ targets = [], away = [] }) => [...targets, ...away]),
+    ...fleet.unlisted.map(({ member }) => member),
+    ...roster.missing?.list().map(({ name }) => name) ?? [],
+  ];
   fleet.members = {
     all,
     selected: [...selected],
     targets: namesOf(targets),
     outside: namesOf(all.filter((member) => !selected.has(member) && isTarget(member))),
+    omitsUnlisted: wanted.size + filterTags.size > 0 && known.some((name) => !roster.member(name)),
     warnings: selected.size === 0
       ? [await whyNobody(tagged(named), filterTags, clock)]
       : checkPlainWords(tagged(alsoNodes === undefined ? targets : []), filterTags),
@@ -120,16 +129,17 @@ export async function selectedNames(
   }
 }
 
-/** True if `-tag` no longer selects one of these targets, because a handler has changed its tags. */
-export async function hasLostTargets(
+/** The targets that `-tag` no longer selects, because a handler has changed their tags. */
+export async function lostTargets(
   { roster, clock }: Cluster,
   fleet: Fleet,
   { filterTags }: Settings,
   targets: readonly string[],
-): Promise<boolean> {
-  if (Object.keys(filterTags).length === 0) return false;
+): Promise<string[]> {
+  if (Object.keys(filterTags).length === 0) return [];
   const tagged = targets.flatMap((name) => roster.member(name) ?? []).map((member) => fleet.tagged(member));
-  return (await selectByTags(tagged, new Map(Object.entries(filterTags)), clock)).length < tagged.length;
+  const matching = new Set(await selectByTags(tagged, new Map(Object.entries(filterTags)), clock));
+  return tagged.filter((each) => !matching.has(each)).map(({ name }) => name);
 }
 
 /** The member that has reported the newest retained value or deletion, if that is newer than `own`. */
@@ -169,10 +179,11 @@ export function behindOutside(fleet: Fleet, version: string): string[] {
 /** True if no member outside the selection may be a target, unless it is up and has this version. */
 export function coversAll(fleet: Fleet, version?: string): boolean {
   const inside = new Set(fleet.members.selected);
-  return fleet.members.all.every((member) =>
-    inside.has(member) || !mayBeTarget(fleet, member) ||
-    version !== undefined && fleet.facts.get(member.name)?.current === version
-  );
+  return !fleet.members.omitsUnlisted &&
+    fleet.members.all.every((member) =>
+      inside.has(member) || !mayBeTarget(fleet, member) ||
+      version !== undefined && fleet.facts.get(member.name)?.current === version
+    );
 }
 
 /** True if a rollout must not leave a retained value behind that it has replaced on the hosts. */

@@ -4,10 +4,11 @@
  */
 import { Timer } from "../../base/timer_heap.ts";
 import { REPEATED_MAX } from "../file_sets/set_search.ts";
+import { byRank, type SecretUse, type Send } from "../model/sends.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { isAlone } from "../../peers/roster.ts";
 import { begunRuns } from "../records/record.ts";
-import { differingSecrets } from "../secrets/choice.ts";
+import { type Choice, differingSecrets } from "../secrets/choice.ts";
 import type { Host } from "./host.ts";
 import type { HostState } from "./host_state.ts";
 
@@ -96,7 +97,8 @@ export class MissedSecrets {
     const last = begunRuns({ runs }).at(-1);
     // An attempt that failed before its handler started is not repeated.
     const isOutdated = isSettled && watch.isDue && last?.state === "ok" &&
-      [last, runs.at(-1)!].every(({ secrets = [] }) => differingSecrets({ secrets }, choice).length > 0);
+      [last, runs.at(-1)!].every(({ secrets = [] }) => differingSecrets({ secrets }, choice).length > 0) &&
+      !isFallback(files.secrets.log.of(name), last.secrets ?? [], choice);
     const rerun = isOutdated && last.revision && last.payload !== undefined && this.#owner.rerun({
       trigger: "catch-up",
       isForSecrets: true,
@@ -120,4 +122,16 @@ export class MissedSecrets {
     watch.isPending = isSoon && choice !== undefined && files.secrets.log.has(name);
     if (isWatched()) clock.arm(watch.timer, isSoon ? RETRY_MS : CHECK_MS);
   }
+}
+
+/**
+ * True if the host would return to an older copy that no rollback has asked for. It has then missed nothing, but lost a
+ * tag, as a restart does to one that `serf tags` has set.
+ */
+function isFallback(sends: readonly Send[], used: readonly SecretUse[], { secrets }: Choice): boolean {
+  return used.some(({ file, key, send }) => {
+    const next = secrets.find((each) => each.file === file && each.key !== key);
+    const [present, chosen] = [send, next?.send].map((id) => sends.find((each) => each.id === id));
+    return present?.undone.length === 0 && chosen !== undefined && byRank(chosen, present) < 0;
+  });
 }

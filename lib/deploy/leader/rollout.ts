@@ -6,7 +6,7 @@
 import { errorText } from "../../base/error_text.ts";
 import { FileChoice } from "../file_choice/file_choice.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
-import { checkRecipients, hasLostTargets, selectedNames } from "../fleet/member_selection.ts";
+import { checkRecipients, lostTargets, selectedNames } from "../fleet/member_selection.ts";
 import { type LeaseId, LeaseSequence } from "../leases/lease.ts";
 import { hasNothingToDo, type Outcome } from "../model/outcome.ts";
 import {
@@ -356,6 +356,10 @@ export class Rollout {
     for (const target of state.trackers) target.abandon();
     await Promise.all(state.trackers.map(({ reported }) => reported));
     await this.#controller.confirmRollback();
+    const retagged = await lostTargets(cluster, this.#fleet, state.settings, state.plan.targets).catch(
+      () => [],
+    );
+    await this.#recorder.keepSendsOn(state.outcome, retagged);
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.revision === event.revision;
     const valueFault = await this.#checkEndState(isRetained);
     const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
@@ -363,8 +367,7 @@ export class Rollout {
     if (rollback === undefined) await Promise.all([lease.giveBack(), batchLease.giveBack()]);
     if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#leader, undefined);
 
-    const hasChangedTags = state.outcome.hasFailure &&
-      await hasLostTargets(cluster, this.#fleet, state.settings, state.plan.targets).catch(() => false);
+    const hasChangedTags = state.outcome.hasFailure && retagged.length > 0;
     const canPassFailure = isFailure && state.plan.wayBack && canPassFailedHost(state.collectEvidence());
     deadline.reset();
     this.#files.end();

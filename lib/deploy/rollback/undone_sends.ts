@@ -1,9 +1,9 @@
 /** Chooses the sends that a rollback undoes. See the table in files.md. */
 import type { RollbackMark } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
-import { isForAll, selectorKey, type Send } from "../model/sends.ts";
+import { isByName, isForAll, mergeSends, type Selector, selectorKey, type Send } from "../model/sends.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
-import type { Secrets } from "../secrets/choice.ts";
+import { isUndone, type Secrets, selects } from "../secrets/choice.ts";
 import { concerning, type DeploymentHistory, undoneBy } from "./history.ts";
 import { outcomesOf } from "./outcomes.ts";
 
@@ -53,6 +53,14 @@ export function sendsSince(
   const stamps = own.length > 0 ? own : stampsOn(secrets.hosts.keys());
   const last = stamps.length > 0 ? stamps.reduce((a, b) => Math.max(a, b)) : Infinity;
   return sentToSelected(history, secrets).filter(({ requested }) => requested > last);
+}
+
+/** A send that is undone on all of its known hosts, even one by one, is not for later hosts either. */
+export function undoneOn({ hosts }: Secrets, send: Send, to: Selector): Send {
+  const remains = hosts.values().some((host) =>
+    selects(send.to, host) && !selects(to, host) && !isUndone(send, host)
+  );
+  return mergeSends(send, { ...send, undone: remains || isByName(send.to) ? [to] : [to, send.to] });
 }
 
 /** Adds the later sends that only repeated the content. */

@@ -4,8 +4,7 @@
  */
 import { errorText } from "../../base/error_text.ts";
 import { listNames } from "../../base/human_text.ts";
-import { mergeSends } from "../model/sends.ts";
-import { lastRotation, sendsOfReleases, sendsSince } from "../rollback/undone_sends.ts";
+import { lastRotation, sendsOfReleases, sendsSince, undoneOn } from "../rollback/undone_sends.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import {
   isRotation,
@@ -174,7 +173,7 @@ async function rollbackSettings(
     : sendsOfReleases(history, secrets, mark);
   if (sends.length === 0) return back;
   const to = await inquiry!.selectorFor(settings, members.selected);
-  const undone = sends.map((send) => mergeSends(send, { ...send, undone: [to] }));
+  const undone = sends.map((send) => undoneOn(secrets, send, to));
   return { ...back, ...undoesRotation && { undoesRotation }, secrets: { sends: undone, uploaded: [] } };
 }
 

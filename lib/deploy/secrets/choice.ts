@@ -199,7 +199,7 @@ export class Secrets {
 
 const NO_COMMAND: CommandSecrets = { sends: [], uploaded: [] };
 
-function isUndone({ undone }: Send, host: Recipient): boolean {
+export function isUndone({ undone }: Send, host: Recipient): boolean {
   return undone.some((to) => selects(to, host));
 }
 

@@ -177,7 +177,11 @@ export class LocalSecrets {
     const { records, store } = this.#options;
     const set = recorded.files!;
     const stamp = revision?.stamp ?? 0;
-    const rollback = records.releases.of(name).outcomes.findLast((outcome) =>
+    const { releases, outcomes } = records.releases.of(name);
+    const release = intent === "release"
+      ? releases.findLast((each) => each.revision.stamp <= stamp)
+      : undefined;
+    const rollback = outcomes.findLast((outcome) =>
       intent === "rollback" && isRollbackOutcome(outcome) && revisionOfOutcome(outcome).stamp <= stamp
     );
     return {
@@ -188,6 +192,9 @@ export class LocalSecrets {
       isOk: state === "ok",
       retainedStamp: store.retained(name)?.set.id === set.id ? store.retained(name)!.stamp : undefined,
       rolledBack: rollback && { ...rollback.hosts && { nodes: rollback.hosts } },
+      isForAll: recorded.way === "event" ||
+        release?.files === set.id && !release.isSelection && !release.isMixed &&
+          release.hasSucceeded === true,
       sender: { by, from, atMs: recorded.atMs },
     };
   }

@@ -7,6 +7,7 @@ import type { Grant, SentSet } from "../model/origins.ts";
 import {
   byRank,
   DROPPED,
+  hashesIn,
   isForAll,
   type SecretUse,
   type Selector,
@@ -29,6 +30,8 @@ export interface OldRun {
   readonly retainedStamp: number | undefined;
   /** The hosts that its command selected, if that was a rollback which this member has recorded. */
   readonly rolledBack: Selector | undefined;
+  /** True for an event, and for a successful rollout of this set without a filter. */
+  readonly isForAll: boolean;
   readonly sender: Pick<Send, "by" | "atMs" | "from">;
 }
 
@@ -72,8 +75,12 @@ export function migrateRuns(
       ownSend(self, file, runs.slice(...streakAt(runs, index)));
     // A host that went back to an earlier copy must not move forward again.
     const abandoned = sends.filter((send) => send.key !== key && byRank(send, own) > 0 && send.stamp < stamp);
-    const undone = [run.rolledBack ?? { nodes: [self] }];
-    sends.push(...found, own, ...abandoned.map((send) => ({ ...send, undone })));
+    const back = run.rolledBack ?? (run.isForAll && runs[index - 1]?.key !== key ? {} : { nodes: [self] });
+    // A send to a tag also lists the hosts that it reached. If they all went back, it is not for later hosts either.
+    const isOver = ({ to }: Send) =>
+      to.tags && to.hashed && hashesIn(to).every((hash) => hashesIn(back).includes(hash));
+    const undone = abandoned.map((send) => ({ ...send, undone: isOver(send) ? [back, send.to] : [back] }));
+    sends.push(...found, own, ...undone);
     return { file, key, send: own.id, ...key !== DROPPED && { set } };
   });
   return { sends, uses };

@@ -26,12 +26,16 @@ export async function selectorOf(
     const matching = await selectByTags(selected, new Map(Object.entries(tags)), clock);
     if (matching.length === selected.length) return { tags };
   }
-  const nodes = selected.map(({ name }) => name).sort();
-  if (nodes.length > NODES_MAX) {
+  if (selected.length > NODES_MAX) {
     throw new Error(
       `A command that changes secrets can name at most ${NODES_MAX} hosts. Select them with -tag`,
     );
   }
+  return selectorOfNames(selected.map(({ name }) => name));
+}
+
+export function selectorOfNames(names: readonly string[]): Selector {
+  const nodes = names.toSorted();
   return nodes.join().length <= NAMES_LENGTH_MAX ? { nodes } : { hashed: nodes.map(shortHash).join(" ") };
 }
 

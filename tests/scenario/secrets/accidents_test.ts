@@ -76,3 +76,43 @@ for (const broken of ["p1", "p2"]) {
     equal(host.runs.at(-1).outcome, "ok");
   });
 }
+
+for (const others of ["", " p3"]) {
+  Deno.test(`a restarted leader doesn't retain a version that went past a host that is down: p1 p2${others}`, async () => {
+    const site = await Site.play(`hosts p1 p2${others}; v1 R app=a1 env=E1`);
+    for (const name of ["p2", "lb", "p1"]) site.world.host(name).killAgent();
+    await site.world.pass(60_000);
+    site.world.host("lb").start();
+    await site.step("up p1");
+    await site.step(`v2 app=a2 @p1${others.replace(" ", ",")}`);
+    match(site.last.output, /^Done: \d ok$/m);
+    await site.step("up p2");
+    match(site.state, /p2=v1\[a1\+E1\]/);
+  });
+}
+
+Deno.test("a host that loses a tag in a restart does not fall back to an older secret by itself", async () => {
+  const site = await Site.play("hosts p1 s1; v1 R app=a1 env=P1; v1 env=S1 @S");
+  await play(site, "down s1; retag s1 P; up s1", "p1=v1[a1+P1] s1=v1[a1+S1] exit 0");
+  await play(site, "down s1; v1 env=P2 @P ALL; up s1", "p1=v1[a1+P2] s1=v1[a1+P2] exit 0");
+});
+
+Deno.test("hosts keep a secret if its rollout's handler changes the tag that selected them", async () => {
+  const site = new Site(["hosts p1 p2", "rb v1@a1"]);
+  await site.step("hosts p1 p2");
+  for (const host of site.hosts) {
+    const { beforeRun } = host;
+    host.beforeRun = (payload, files) => {
+      beforeRun(payload, files);
+      site.world.type(host, `tags -set=version=${payload}`);
+    };
+  }
+  for (const step of ["v1 R app=a1 env=E1", "v2 DRY app=a2 env=E2"]) await site.step(step);
+  await play(
+    site,
+    "serf rollout -tag=version=v1 -file=app -file=.env shop v2",
+    "p1=v2[a2+E2] p2=v2[a2+E2] exit 0",
+  );
+  await play(site, "v3 app=a3", "p1=v3[a3+E2] p2=v3[a3+E2] exit 0");
+  await play(site, "rb v1@a1", "p1=v1[a1+E1] p2=v1[a1+E1] exit 0");
+});

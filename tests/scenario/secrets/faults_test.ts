@@ -60,3 +60,18 @@ Deno.test("-retain with -tag accepts a drained host that is off, and an archive 
   const [first, second] = ["3fa9c1d", "e41b7c2"].map((commit) => `myapp_${commit}_linux.tar.gz`);
   await playTo(`hosts p1; v1 R ${first}=a1 env=E1; v2 R ${second}=a2 env=E1`, "p1=v2[E1+a2] exit 0");
 });
+
+Deno.test("a secret that is rolled back host by host is not for new hosts either", async () => {
+  const sent = `${FIRST}; v2 app=a2 env=E2; rb @p1`;
+  await playTo(`${sent}; rb @p2; up p3`, "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1] exit 0");
+  await playTo(`${sent}; up p3`, "p1=v1[a1+E1] p2=v2[a2+E2] p3=v2[a2+E2] exit 0");
+});
+
+Deno.test("a version whose only file is a secret can be retried after its rollback, and restored with its secret", async () => {
+  const retried = "hosts p1; v1 R env=E1; v2 A env=bad; v2 A env=E2";
+  await playTo(retried, "p1=v2[E2] exit 0");
+  await playTo(`${retried}; v3 env=E3; serf rollback shop v1`, "p1=v1[E3] exit 0");
+  await playTo(`${retried}; v3 env=E3; serf rollback shop v2@`, "p1=v2[E2] exit 0");
+  await playTo(`${retried}; v3 env=E3; v2 env=E4`, "p1=v3[E3] refused C");
+  await playTo(`${FIRST}; v2 A K env=bad; v2 K env=E2`, "p1=v1[a1+E1] p2=v1[a1+E1] refused C");
+});

@@ -170,3 +170,14 @@ testUpgrade(
   "migration: a host that was down when the first secret was sent gets it",
   "hosts p1 p2; v1 R app=a1; down p2; v1 K env=E1; upgrade; up p2 => p1=v1[a1+E1] p2=v1[a1+E1]",
 );
+
+const REPLACED = "hosts p1 p2; v1 R app=a1 env=E1; v2 app=a2 env=E2";
+const ALL_BACK = "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1]";
+
+testUpgrade(
+  "migration: a secret that all hosts had left behind reaches neither a returning host nor a new one",
+  `${REPLACED}; down p2; v1; upgrade; up p2; up p3 => ${ALL_BACK}`,
+  `${REPLACED}; ev v1; upgrade => same; v1 R; up p3 => ${ALL_BACK}`,
+  `hosts p1 s1; v1 R app=a1 env=E1; v2 app=a2 env=E2 @S; rb @S; upgrade => same;
+  up s2 => p1=v1[a1+E1] s1=v1[a1+E1] s2=v1[a1+E1]`,
+);
