@@ -359,7 +359,7 @@ export class Rollout {
     const retagged = await lostTargets(cluster, this.#fleet, state.settings, state.plan.targets).catch(
       () => [],
     );
-    await this.#recorder.keepSendsOn(state.outcome, retagged);
+    await this.#recorder.keepSendsOn(state.settings, state.outcome, retagged);
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.revision === event.revision;
     const valueFault = await this.#checkEndState(isRetained);
     const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";

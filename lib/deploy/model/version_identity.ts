@@ -73,6 +73,6 @@ export function meantBy(word: string, identities: readonly VersionIdentity[]): V
   const exact = identities.find((identity) => identityKey(identity) === word);
   if (exact !== undefined) return [exact];
   return identities.filter(({ version, files }) =>
-    word === `${version}@${files}` || files !== "" && [version, files].includes(word)
+    files !== "" && [version, files, `${version}@${files}`].includes(word)
   );
 }

@@ -83,7 +83,13 @@ function lastKeepingStamp(history: DeploymentHistory): number {
 function sentToSelected({ selected }: DeploymentHistory, secrets: Secrets): Send[] {
   if (selected === undefined) return [...secrets.sends];
   const hosts = [...selected].flatMap((member) => secrets.hosts.get(member) ?? []);
-  return [...new Set(hosts.flatMap((host) => secrets.sentTo(host)))];
+  const sent = new Set(hosts.flatMap((host) => secrets.sentTo(host)));
+  // A send by name may stand in for one to a tag that its handler has changed. The rollback restores that tag.
+  const twinOf = ({ file, key, rank, stamp }: Send) => `${file}/${key}/${rank}/${stamp}`;
+  const twins = new Set(
+    sent.values().filter(({ to, isMigrated }) => isByName(to) && !isMigrated).map(twinOf),
+  );
+  return secrets.sends.filter((send) => sent.has(send) || send.to.tags && twins.has(twinOf(send)));
 }
 
 function contentOf(sends: readonly Send[]): string {

@@ -75,7 +75,10 @@ export function migrateRuns(
       ownSend(self, file, runs.slice(...streakAt(runs, index)));
     // A host that went back to an earlier copy must not move forward again.
     const abandoned = sends.filter((send) => send.key !== key && byRank(send, own) > 0 && send.stamp < stamp);
-    const back = run.rolledBack ?? (run.isForAll && runs[index - 1]?.key !== key ? {} : { nodes: [self] });
+    // New hosts still need the copy of the retained version.
+    const allWentBack = run.isForAll && runs[index - 1]?.key !== key &&
+      runs.every((each) => each.key === key || each.retainedStamp === undefined);
+    const back = run.rolledBack ?? (allWentBack ? {} : { nodes: [self] });
     // A send to a tag also lists the hosts that it reached. If they all went back, it is not for later hosts either.
     const isOver = ({ to }: Send) =>
       to.tags && to.hashed && hashesIn(to).every((hash) => hashesIn(back).includes(hash));

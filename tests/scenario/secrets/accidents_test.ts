@@ -97,22 +97,35 @@ Deno.test("a host that loses a tag in a restart does not fall back to an older s
   await play(site, "down s1; v1 env=P2 @P ALL; up s1", "p1=v1[a1+P2] s1=v1[a1+P2] exit 0");
 });
 
-Deno.test("hosts keep a secret if its rollout's handler changes the tag that selected them", async () => {
-  const site = new Site(["hosts p1 p2", "rb v1@a1"]);
-  await site.step("hosts p1 p2");
+/** Rolls out v1, and then v2 with a new secret and a filter on the tag that each run changes. */
+async function retaggedSite(flags: string, failing?: string): Promise<Site> {
+  const site = await Site.play("hosts p1 p2");
   for (const host of site.hosts) {
     const { beforeRun } = host;
     host.beforeRun = (payload, files) => {
       beforeRun(payload, files);
+      if (host.name === failing) host.handlerFault = payload === "v2" ? "fails" : undefined;
       site.world.type(host, `tags -set=version=${payload}`);
     };
   }
-  for (const step of ["v1 R app=a1 env=E1", "v2 DRY app=a2 env=E2"]) await site.step(step);
-  await play(
-    site,
-    "serf rollout -tag=version=v1 -file=app -file=.env shop v2",
-    "p1=v2[a2+E2] p2=v2[a2+E2] exit 0",
-  );
+  const rollout = `serf rollout ${flags} -tag=version=v1 -file=app -file=.env shop v2`;
+  for (const step of ["v1 R app=a1 env=E1", "v2 DRY app=a2 env=E2", rollout]) await site.step(step);
+  return site;
+}
+
+Deno.test("hosts keep a secret if its rollout's handler changes the tag that selected them", async () => {
+  const site = await retaggedSite("-retain");
   await play(site, "v3 app=a3", "p1=v3[a3+E2] p2=v3[a3+E2] exit 0");
-  await play(site, "rb v1@a1", "p1=v1[a1+E1] p2=v1[a1+E1] exit 0");
+  await play(site, "v3 env=E3", "p1=v3[a3+E3] p2=v3[a3+E3] exit 0");
+});
+
+Deno.test("a rollback undoes a secret although its handler restores the tag that the secret was sent to", async () => {
+  const manual = await retaggedSite("-retain=false");
+  await play(manual, "serf rollback -tag=version=v2 shop", "p1=v1[a1+E1] p2=v1[a1+E1] exit 0");
+  await play(manual, "v3 app=a3", "p1=v3[a3+E1] p2=v3[a3+E1] exit 0");
+  for (const failing of ["p1", "p2"]) {
+    const automatic = await retaggedSite("-auto-rollback", failing);
+    equal(endOf(automatic), "p1=v1[a1+E1] p2=v1[a1+E1] exit 1");
+    await play(automatic, "v3 app=a3", "p1=v3[a3+E1] p2=v3[a3+E1] exit 0");
+  }
 });

@@ -70,8 +70,7 @@ Deno.test("a secret that is rolled back host by host is not for new hosts either
 Deno.test("a version whose only file is a secret can be retried after its rollback, and restored with its secret", async () => {
   const retried = "hosts p1; v1 R env=E1; v2 A env=bad; v2 A env=E2";
   await playTo(retried, "p1=v2[E2] exit 0");
-  await playTo(`${retried}; v3 env=E3; serf rollback shop v1`, "p1=v1[E3] exit 0");
-  await playTo(`${retried}; v3 env=E3; serf rollback shop v2@`, "p1=v2[E2] exit 0");
+  await playTo(`${retried}; v3 env=E3; rb v1; v1 env=E1`, "p1=v1[E1] exit 0");
   await playTo(`${retried}; v3 env=E3; v2 env=E4`, "p1=v3[E3] refused C");
   await playTo(`${FIRST}; v2 A K env=bad; v2 K env=E2`, "p1=v1[a1+E1] p2=v1[a1+E1] refused C");
 });

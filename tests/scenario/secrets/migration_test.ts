@@ -177,7 +177,12 @@ const ALL_BACK = "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1]";
 testUpgrade(
   "migration: a secret that all hosts had left behind reaches neither a returning host nor a new one",
   `${REPLACED}; down p2; v1; upgrade; up p2; up p3 => ${ALL_BACK}`,
-  `${REPLACED}; ev v1; upgrade => same; v1 R; up p3 => ${ALL_BACK}`,
+  `${REPLACED}; ev v1 R; upgrade => same; up p3 => ${ALL_BACK}`,
   `hosts p1 s1; v1 R app=a1 env=E1; v2 app=a2 env=E2 @S; rb @S; upgrade => same;
   up s2 => p1=v1[a1+E1] s1=v1[a1+E1] s2=v1[a1+E1]`,
+);
+
+testUpgrade(
+  "migration: a host that missed an event keeps the secret of the retained version",
+  `${REPLACED}; down p2; ev v1; upgrade => same; up p2 => same`,
 );
