@@ -199,7 +199,7 @@ export class Secrets {
 
 const NO_COMMAND: CommandSecrets = { sends: [], uploaded: [] };
 
-export function isUndone({ undone }: Send, host: Recipient): boolean {
+export function isUndone({ undone }: Send, host: Pick<Recipient, "name" | "groups">): boolean {
   return undone.some((to) => selects(to, host));
 }
 

@@ -194,7 +194,9 @@ export class LocalSecrets {
       rolledBack: rollback && { ...rollback.hosts && { nodes: rollback.hosts } },
       isForAll: recorded.way === "event" ||
         release?.files === set.id && !release.isSelection && !release.isMixed &&
-          release.hasSucceeded === true,
+          !outcomes.some((each) =>
+            each.kind === "failed" && revisionOfOutcome(each).stamp === release.revision.stamp
+          ),
       sender: { by, from, atMs: recorded.atMs },
     };
   }

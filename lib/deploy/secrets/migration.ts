@@ -15,7 +15,7 @@ import {
   withId,
 } from "../model/sends.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
-import { selects } from "./choice.ts";
+import { isUndone, selects } from "./choice.ts";
 
 /** A run that got the secret as a part of its version, or got no such file. */
 export interface OldRun {
@@ -30,7 +30,7 @@ export interface OldRun {
   readonly retainedStamp: number | undefined;
   /** The hosts that its command selected, if that was a rollback which this member has recorded. */
   readonly rolledBack: Selector | undefined;
-  /** True for an event, and for a successful rollout of this set without a filter. */
+  /** True for an event, and for a rollout of this set without a filter, unless that failed or was stopped. */
   readonly isForAll: boolean;
   readonly sender: Pick<Send, "by" | "atMs" | "from">;
 }
@@ -71,18 +71,30 @@ export function migrateRuns(
     const hadNone = runs.slice(0, index + 1).every((each) => each.key === DROPPED);
     if (hadNone && index < runs.length - 1) return { file, key, send: "" };
     const found = sendsOfSet(file, run);
-    const own = found.filter(({ to }) => selects(to, host)).sort(byRank).at(-1) ??
-      ownSend(self, file, runs.slice(...streakAt(runs, index)));
-    // A host that went back to an earlier copy must not move forward again.
-    const abandoned = sends.filter((send) => send.key !== key && byRank(send, own) > 0 && send.stamp < stamp);
     // New hosts still need the copy of the retained version.
     const allWentBack = run.isForAll && runs[index - 1]?.key !== key &&
       runs.every((each) => each.key === key || each.retainedStamp === undefined);
-    const back = run.rolledBack ?? (allWentBack ? {} : { nodes: [self] });
+    // A repeated rollback replaces the record of its first attempt, so the one before may be for other hosts.
+    const { rolledBack } = run;
+    const back = rolledBack && selects(rolledBack, host) ? rolledBack : allWentBack ? {} : { nodes: [self] };
+    const first = found.filter(({ to }) => selects(to, host)).sort(byRank).at(-1) ??
+      ownSend(self, file, runs.slice(...streakAt(runs, index)));
+    // An undone send stays undone, so a host that has returned to its copy needs another in the same place.
+    const stands = ({ id }: Send) => !sends.some((send) => send.id === id && isUndone(send, host));
+    const again = sends.filter((send) => send.key === key && send.rank === first.rank);
+    const own = [first, ...again].find(stands) ??
+      withId({ ...first, ...!isForAll(back) && { to: back }, stamp, requested: stamp });
+    // A host that went back to an earlier copy must not move forward again.
+    const abandoned = sends.filter((send) => send.key !== key && byRank(send, own) > 0 && send.stamp < stamp)
+      .filter(stands);
+    // 2.0.0 spared the hosts that the earlier copy was not meant for, even if the command selected them.
+    const gone = back.nodes
+      ? { nodes: back.nodes.filter((name) => selects(own.to, { ...host, name })) }
+      : own.to;
     // A send to a tag also lists the hosts that it reached. If they all went back, it is not for later hosts either.
     const isOver = ({ to }: Send) =>
-      to.tags && to.hashed && hashesIn(to).every((hash) => hashesIn(back).includes(hash));
-    const undone = abandoned.map((send) => ({ ...send, undone: isOver(send) ? [back, send.to] : [back] }));
+      to.tags && to.hashed && hashesIn(to).every((hash) => hashesIn(gone).includes(hash));
+    const undone = abandoned.map((send) => ({ ...send, undone: isOver(send) ? [gone, send.to] : [gone] }));
     sends.push(...found, own, ...undone);
     return { file, key, send: own.id, ...key !== DROPPED && { set } };
   });

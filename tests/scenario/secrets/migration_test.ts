@@ -186,3 +186,26 @@ testUpgrade(
   "migration: a host that missed an event keeps the secret of the retained version",
   `${REPLACED}; down p2; ev v1; upgrade => same; up p2 => same`,
 );
+
+testUpgrade(
+  "migration: a host keeps a secret that it had left, and then returned to",
+  ...["v1; rb", "v1 @p1; rb", "ev v1; ev v2", "v1; rb v2; v1; rb v2"].map((steps) =>
+    `${REPLACED}; ${steps}; upgrade => same; v3 app=a3; up p3 => p1=v3[a3+E2] p2=v3[a3+E2] p3=v3[a3+E2]`
+  ),
+);
+
+testUpgrade(
+  "migration: a rollback without a filter undoes no secret on a host that has kept it",
+  `hosts p1 p2; v1 R app=a1 env=E1; v2 app=a2 env=E2 @p1; v3 app=a3 env=E3; rb v2 ! p2; upgrade => same;
+  v4 app=a4 => p1=v4[a4+E2] p2=v4[a4+E3]`,
+  `hosts p1 p2 s1; v1 R app=a1 env=E1; v2 app=a2 env=E2 @p1; v3 app=a3 env=E3; rb v2 @P ! p2; upgrade => same;
+  v4 app=a4 => p1=v4[a4+E2] p2=v4[a4+E3] s1=v4[a4+E3]`,
+  `hosts p1 p2; v1 R app=a1 env=E1; v2 app=a2 env=E2 @P; rb v1 @p1; v3 app=a3 env=E3 @P; rb; upgrade => same;
+  v4 app=a4 => p1=v4[a4+E1] p2=v4[a4+E2]`,
+);
+
+testUpgrade(
+  "migration: a host keeps its secret after a rollback that was repeated",
+  `hosts p1 s1; v1 R app=a1 env=E1; v2 app=a2 env=E2 @S; v2 @p1; rb @S; rb; rb; upgrade => same;
+  v3 app=a3 => p1=v3[a3+E1] s1=v3[a3+E1]`,
+);
