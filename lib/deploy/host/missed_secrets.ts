@@ -98,7 +98,7 @@ export class MissedSecrets {
     // An attempt that failed before its handler started is not repeated.
     const isOutdated = isSettled && watch.isDue && last?.state === "ok" &&
       [last, runs.at(-1)!].every(({ secrets = [] }) => differingSecrets({ secrets }, choice).length > 0) &&
-      !isFallback(files.secrets.log.of(name), last.secrets ?? [], choice);
+      hasMissedRotation(files.secrets.log.of(name), last.secrets ?? [], choice);
     const rerun = isOutdated && last.revision && last.payload !== undefined && this.#owner.rerun({
       trigger: "catch-up",
       isForSecrets: true,
@@ -125,13 +125,16 @@ export class MissedSecrets {
 }
 
 /**
- * True if the host would return to an older copy that no rollback has asked for. It has then missed nothing, but lost a
- * tag, as a restart does to one that `serf tags` has set.
+ * True if a command changed only a secret, or undid such a change. A copy that came or went with a version may not suit
+ * this host's version. And a host that would get an older copy without a rollback has merely lost a tag.
  */
-function isFallback(sends: readonly Send[], used: readonly SecretUse[], { secrets }: Choice): boolean {
-  return used.some(({ file, key, send }) => {
-    const next = secrets.find((each) => each.file === file && each.key !== key);
-    const [present, chosen] = [send, next?.send].map((id) => sends.find((each) => each.id === id));
-    return present?.undone.length === 0 && chosen !== undefined && byRank(chosen, present) < 0;
+function hasMissedRotation(sends: readonly Send[], used: readonly SecretUse[], choice: Choice): boolean {
+  return differingSecrets({ secrets: used }, choice).some((file) => {
+    const [present, chosen] = [used, choice.secrets].map((uses) =>
+      sends.find(({ id }) => id === uses.find((use) => use.file === file)?.send)
+    );
+    return present && (!chosen || byRank(chosen, present) < 0)
+      ? present.kind !== "release" && present.undone.length > 0
+      : sends.some((send) => send.kind !== "release" && send.file === file && send.key === chosen?.key);
   });
 }

@@ -1,7 +1,7 @@
 /** Hosts keep their secrets through restarts, lost files and partitions. */
 import { Site, stepsOf } from "../../lab/rollouts/secrets/site.ts";
 import { equal, match, ok } from "../../support/assert.ts";
-import { endOf } from "./ends.ts";
+import { endOf, playTo } from "./ends.ts";
 
 async function play(site: Site, sequence: string, end: string) {
   for (const step of stepsOf(sequence)) await site.step(step);
@@ -128,4 +128,51 @@ Deno.test("a rollback undoes a secret although its handler restores the tag that
     equal(endOf(automatic), "p1=v1[a1+E1] p2=v1[a1+E1] exit 1");
     await play(automatic, "v3 app=a3", "p1=v3[a3+E1] p2=v3[a3+E1] exit 0");
   }
+});
+
+for (const [change, version] of [["v2 app=a2 env=E2", "v2[a2+E2]"], ["v1 env=E2", "v1[a1+E2]"]]) {
+  Deno.test(`a rollback of '${change}' that stops at a failure brings the old secret to no other host`, async () => {
+    const site = new Site(["hosts p1 p2", "up p3"]);
+    for (const step of ["hosts p1 p2", "v1 R app=a1 env=E1", change]) await site.step(step);
+    const hosts = [...site.hosts];
+    const beforeRuns = hosts.map(({ beforeRun }) => beforeRun);
+    for (const host of hosts) host.beforeRun = () => host.handlerFault = "fails";
+    await site.step("rb");
+    hosts.forEach((host, index) => host.beforeRun = beforeRuns[index]);
+    const [, spared] = /Not started: (p\d)/.exec(site.last.output);
+    for (const step of [`down ${spared}`, `up ${spared}`, "up p3"]) await site.step(step);
+    for (const name of [spared, "p3"]) ok(site.state.includes(`${name}=${version}`), site.state);
+    await play(site, "rb", "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1] exit 0");
+  });
+}
+
+Deno.test("a rollback that fails on one host keeps the old secret where it has worked", async () => {
+  const site = await Site.play("hosts p1 p2; v1 R app=a1 env=E1; v2 app=a2 env=E2");
+  let runs = 0;
+  for (const host of site.hosts) {
+    const { beforeRun } = host;
+    host.beforeRun = (payload, files) => {
+      beforeRun(payload, files);
+      if (++runs === 2) host.handlerFault = "fails";
+    };
+  }
+  await site.step("rb");
+  const [, failed] = /^(p\d) +FAILED/m.exec(site.last.output);
+  await play(
+    site,
+    "v3 app=a3",
+    "p1=v3[a3+E1] p2=v3[a3+E1] exit 0".replace(`${failed}=v3[a3+E1]`, `${failed}=v3[a3+E2]`),
+  );
+});
+
+Deno.test("a returning host doesn't rerun its version with a secret that came or went with another one", async () => {
+  const first = "hosts p1 p2 s1; v1 R app=a1 env=E1";
+  await playTo(
+    `${first}; down p2; v2 app=a2 env=E2 @P; up p2`,
+    "p1=v2[a2+E2] p2=v1[a1+E1] s1=v1[a1+E1] exit 0",
+  );
+  await playTo(
+    `${first}; v2 app=a2 env=E2; down p2; rb @P; up p2`,
+    "p1=v1[a1+E1] p2=v2[a2+E2] s1=v2[a2+E2] exit 0",
+  );
 });
