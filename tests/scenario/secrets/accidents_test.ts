@@ -176,3 +176,15 @@ Deno.test("a returning host doesn't rerun its version with a secret that came or
     "p1=v1[a1+E1] p2=v2[a2+E2] s1=v2[a2+E2] exit 0",
   );
 });
+
+Deno.test("a host that is moved to another group during a rollout doesn't keep that rollout's secret", async () => {
+  const site = await Site.play("hosts p1 p2 s1; v1 app=a1 env=P1 @P; v1 app=a1 env=S1 @S");
+  const host = site.world.host("p1");
+  const { beforeRun } = host;
+  host.beforeRun = (payload, files) => {
+    beforeRun(payload, files);
+    host.reconfigure({ tags: site.world.host("s1").spec.tags });
+  };
+  await site.step("v1 env=P2 @P");
+  await play(site, "v2 app=a2", "p1=v2[a2+S1] p2=v2[a2+P2] s1=v2[a2+S1] exit 0");
+});

@@ -63,7 +63,10 @@ export class SecretRules {
     if (send === undefined) return expect("files", false, "has a damaged secret");
     const { command } = send;
     const named = this.sends.find((each) => each.command.hasFollowed(run));
-    if (named !== undefined) expect("named", named === send, `lacks the secret of ${named.command.label}`);
+    // A host may have moved to another group since the command selected it.
+    if (named !== undefined && maySelect(named.command, host, startMs, startMs)) {
+      expect("named", named === send, `lacks the secret of ${named.command.label}`);
+    }
     // A leader that was out of touch knows old tags. A host that can't get its new group's copy still rolls back.
     const isInformed = isCalm(this.world, this.world.hosts, startMs) &&
       !this.#mayGoBack(command.startMs, run);
