@@ -87,7 +87,7 @@ export async function admit(local: AdmissionHost, request: RunRequest): Promise<
   }
   // A rollout's own sends may not have reached this host any other way.
   const used = command?.sends.filter(({ id }) => secrets.some(({ send }) => send === id)) ?? [];
-  if (intent !== "rollback") local.secrets.log.add(name, used, true);
+  local.secrets.log.add(name, used, true);
   return {
     set,
     hidden,

@@ -4,11 +4,13 @@
  */
 import { Timer } from "../../base/timer_heap.ts";
 import { REPEATED_MAX } from "../file_sets/set_search.ts";
-import { byRank, type SecretUse, type Send } from "../model/sends.ts";
+import { byRank, type Send } from "../model/sends.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { isAlone } from "../../peers/roster.ts";
-import { begunRuns } from "../records/record.ts";
-import { type Choice, differingSecrets } from "../secrets/choice.ts";
+import { versionIn } from "../../retained/entry.ts";
+import { begunRuns, type RecordedRun } from "../records/record.ts";
+import { differingSecrets, keyIn } from "../secrets/choice.ts";
+import type { HostChoice } from "../secrets/host_choice.ts";
 import type { Host } from "./host.ts";
 import type { HostState } from "./host_state.ts";
 
@@ -98,7 +100,7 @@ export class MissedSecrets {
     // An attempt that failed before its handler started is not repeated.
     const isOutdated = isSettled && watch.isDue && last?.state === "ok" &&
       [last, runs.at(-1)!].every(({ secrets = [] }) => differingSecrets({ secrets }, choice).length > 0) &&
-      hasMissedRotation(files.secrets.log.of(name), last.secrets ?? [], choice);
+      isSafeToTake(choice, last, files.secrets.log.of(name));
     const rerun = isOutdated && last.revision && last.payload !== undefined && this.#owner.rerun({
       trigger: "catch-up",
       isForSecrets: true,
@@ -125,16 +127,30 @@ export class MissedSecrets {
 }
 
 /**
- * True if a command changed only a secret, or undid such a change. A copy that came or went with a version may not suit
- * this host's version. And a host that would get an older copy without a rollback has merely lost a tag.
+ * A copy that came or went with a version may not suit this host's, unless the two have worked together. An older copy
+ * is due only after a rollback that has not failed with it. Without one, the host has merely lost a tag.
  */
-function hasMissedRotation(sends: readonly Send[], used: readonly SecretUse[], choice: Choice): boolean {
-  return differingSecrets({ secrets: used }, choice).some((file) => {
-    const [present, chosen] = [used, choice.secrets].map((uses) =>
+function isSafeToTake(choice: HostChoice, last: RecordedRun, sends: readonly Send[]): boolean {
+  const { secrets = [], payload = "", files } = last;
+  const { hosts } = choice.inquiry;
+  const { version } = versionIn({ payload });
+  return differingSecrets({ secrets }, choice).some((file) => {
+    const key = keyIn(choice, file);
+    const [present, chosen] = [secrets, choice.secrets].map((uses) =>
       sends.find(({ id }) => id === uses.find((use) => use.file === file)?.send)
     );
-    return present && (!chosen || byRank(chosen, present) < 0)
-      ? present.kind !== "release" && present.undone.length > 0
-      : sends.some((send) => send.kind !== "release" && send.file === file && send.key === chosen?.key);
+    // Before 3.0.0, a secret was a part of the set, so the same build had another ID.
+    const hasWorked = hosts.flatMap(({ runs }) => runs).some((run) =>
+      run.isOk && run.version === version && keyIn(run, file) === key &&
+      (run.files === (files?.id ?? "") || chosen?.isMigrated)
+    );
+    if (present === undefined || chosen && byRank(chosen, present) > 0) {
+      return hasWorked ||
+        sends.some((send) => send.kind !== "release" && send.file === file && send.key === key);
+    }
+    const isFailing = hosts.some(({ runs }) =>
+      runs.at(-1)?.isOk === false && keyIn(runs.at(-1), file) === key
+    );
+    return present.undone.length > 0 && (hasWorked || present.kind !== "release") && !isFailing;
   });
 }

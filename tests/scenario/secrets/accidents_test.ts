@@ -131,7 +131,7 @@ Deno.test("a rollback undoes a secret although its handler restores the tag that
 });
 
 for (const [change, version] of [["v2 app=a2 env=E2", "v2[a2+E2]"], ["v1 env=E2", "v1[a1+E2]"]]) {
-  Deno.test(`a rollback of '${change}' that stops at a failure brings the old secret to no other host`, async () => {
+  Deno.test(`a rollback of '${change}' that stops at a failure makes no other host redeploy`, async () => {
     const site = new Site(["hosts p1 p2", "up p3"]);
     for (const step of ["hosts p1 p2", "v1 R app=a1 env=E1", change]) await site.step(step);
     const hosts = [...site.hosts];
@@ -140,30 +140,11 @@ for (const [change, version] of [["v2 app=a2 env=E2", "v2[a2+E2]"], ["v1 env=E2"
     await site.step("rb");
     hosts.forEach((host, index) => host.beforeRun = beforeRuns[index]);
     const [, spared] = /Not started: (p\d)/.exec(site.last.output);
-    for (const step of [`down ${spared}`, `up ${spared}`, "up p3"]) await site.step(step);
-    for (const name of [spared, "p3"]) ok(site.state.includes(`${name}=${version}`), site.state);
-    await play(site, "rb", "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1] exit 0");
+    for (const step of [`down ${spared}`, `up ${spared}`]) await site.step(step);
+    ok(site.state.includes(`${spared}=${version}`), site.state);
+    await play(site, "rb; up p3", "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1] exit 0");
   });
 }
-
-Deno.test("a rollback that fails on one host keeps the old secret where it has worked", async () => {
-  const site = await Site.play("hosts p1 p2; v1 R app=a1 env=E1; v2 app=a2 env=E2");
-  let runs = 0;
-  for (const host of site.hosts) {
-    const { beforeRun } = host;
-    host.beforeRun = (payload, files) => {
-      beforeRun(payload, files);
-      if (++runs === 2) host.handlerFault = "fails";
-    };
-  }
-  await site.step("rb");
-  const [, failed] = /^(p\d) +FAILED/m.exec(site.last.output);
-  await play(
-    site,
-    "v3 app=a3",
-    "p1=v3[a3+E1] p2=v3[a3+E1] exit 0".replace(`${failed}=v3[a3+E1]`, `${failed}=v3[a3+E2]`),
-  );
-});
 
 Deno.test("a returning host doesn't rerun its version with a secret that came or went with another one", async () => {
   const first = "hosts p1 p2 s1; v1 R app=a1 env=E1";
@@ -187,4 +168,22 @@ Deno.test("a host that is moved to another group during a rollout doesn't keep t
   };
   await site.step("v1 env=P2 @P");
   await play(site, "v2 app=a2", "p1=v2[a2+S1] p2=v2[a2+P2] s1=v2[a2+S1] exit 0");
+});
+
+Deno.test("a rollback that is stopped, or has nothing left to do, still undoes the secret", async () => {
+  const first = "hosts p1 p2; v1 R app=a1 env=E1";
+  await playTo(`${first}; v1 env=E2 @p2; down p2; rb; up p2`, "p1=v1[a1+E1] p2=v1[a1+E1] exit 0");
+  await playTo(`${first}; v1 env=E2; rb stop=2; rb; up p3`, "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1] exit 0");
+  await playTo(`${first}; v1 env=E2; rb stop=1; down p1; up p1`, "p1=v1[a1+E1] p2=v1[a1+E2] exit 1");
+  await playTo(
+    `${first}; v2 app=a2 env=E2; rb v1@a1 stop=1; rb v1@a1; up p3`,
+    "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1] exit 0",
+  );
+});
+
+Deno.test("a returning host catches up on a secret that has worked with its version elsewhere", async () => {
+  await playTo(
+    "hosts p1 p2 p3; v1 R app=a1 env=E1; v2 app=a2 @p3; down p1; v1 app=a1 env=E2; up p1",
+    "p1=v1[a1+E2] p2=v1[a1+E2] p3=v1[a1+E2] exit 0",
+  );
 });
