@@ -99,27 +99,28 @@ export class MissedSecrets {
     const last = begunRuns({ runs }).at(-1);
     // An attempt that failed before its handler started is not repeated.
     const isOutdated = isSettled && watch.isDue && last?.state === "ok" &&
-      [last, runs.at(-1)!].every(({ secrets = [] }) => differingSecrets({ secrets }, choice).length > 0) &&
-      isSafeToTake(choice, last, files.secrets.log.of(name));
-    const rerun = isOutdated && last.revision && last.payload !== undefined && this.#owner.rerun({
-      trigger: "catch-up",
-      isForSecrets: true,
-      name,
-      payload: last.payload,
-      lTime: "0",
-      revision: last.revision,
-      by: "",
-      from: "",
-      ...last.files ? { files: last.files.id } : { hasNoFiles: true },
-    });
-    watch.isDue &&= hasRun && (!isSettled || isAlone(this.#host.cluster.roster));
+      [last, runs.at(-1)!].every(({ secrets = [] }) => differingSecrets({ secrets }, choice).length > 0);
+    const isHeldBack = isOutdated && !isSafeToTake(choice, last, files.secrets.log.of(name));
+    const rerun = isOutdated && !isHeldBack && last.revision && last.payload !== undefined &&
+      this.#owner.rerun({
+        trigger: "catch-up",
+        isForSecrets: true,
+        name,
+        payload: last.payload,
+        lTime: "0",
+        revision: last.revision,
+        by: "",
+        from: "",
+        ...last.files ? { files: last.files.id } : { hasNoFiles: true },
+      });
+    watch.isDue &&= hasRun && (!isSettled || isHeldBack || isAlone(this.#host.cluster.roster));
     watch.isPending = Boolean(rerun);
     if (!watch.isChecked) {
       watch.isChecked = true;
       this.#owner.onChecked();
     }
     await rerun;
-    const isSoon = watch.isDue && !choice?.awaited.length;
+    const isSoon = watch.isDue && !isHeldBack && !choice?.awaited.length;
     // An agent that is alone may reach its cluster before the next check.
     watch.isPending = isSoon && choice !== undefined && files.secrets.log.has(name);
     if (isWatched()) clock.arm(watch.timer, isSoon ? RETRY_MS : CHECK_MS);

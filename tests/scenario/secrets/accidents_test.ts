@@ -1,5 +1,6 @@
 /** Hosts keep their secrets through restarts, lost files and partitions. */
 import { Site, stepsOf } from "../../lab/rollouts/secrets/site.ts";
+import { Program } from "../../lab/rollouts/world/program.ts";
 import { equal, match, ok } from "../../support/assert.ts";
 import { endOf, playTo } from "./ends.ts";
 
@@ -186,4 +187,14 @@ Deno.test("a returning host catches up on a secret that has worked with its vers
     "hosts p1 p2 p3; v1 R app=a1 env=E1; v2 app=a2 @p3; down p1; v1 app=a1 env=E2; up p1",
     "p1=v1[a1+E2] p2=v1[a1+E2] p3=v1[a1+E2] exit 0",
   );
+});
+
+Deno.test("a host that returns during the rollback of a secret follows it afterwards", async () => {
+  const site = await Site.play("hosts p1 p2 p3; v1 R app=a1 env=E1; v1 env=E2; down p3");
+  const { world } = site;
+  new Program(world.host("lb"), ["rollback", "-observe=1m", "shop"], () => {});
+  await world.pass(10_000);
+  await site.step("up p3");
+  await world.pass(400_000);
+  equal(site.state, "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1]");
 });
