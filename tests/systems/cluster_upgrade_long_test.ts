@@ -18,7 +18,7 @@ const SERVED =
   "for page in index.html password; do busybox wget -qO- http://127.0.0.1:8080/$page; echo; done | xargs";
 
 testServices(
-  "a cluster is upgraded by a rollout and rolled back, and nothing is lost or runs again",
+  "a cluster is upgraded and downgraded by rollouts, and nothing is lost or runs again",
   3,
   async (hosts, shared) => {
     const [lb, web1, web2] = hosts;
@@ -27,7 +27,6 @@ testServices(
     await deploy(lb, "v1", "one", "-retain");
     await deploy(lb, "v2", "two", "-retain");
     await deploy(lb, "v3", "three", "-node=web2");
-    await lb.run(installing("released.deb", "old"));
 
     await replaceAgents(hosts, installing("ours.deb", "new"), RELEASE);
     await swapExecutable(hosts, shared);
@@ -42,7 +41,7 @@ testServices(
     // The steps for a downgrade in docs/upgrade.md.
     await lb.run("serf retained -delete shop");
     for (const host of hosts) await host.untilSucceeds("! serf retained shop");
-    await replaceAgents(hosts, "serf rollback -observe=0 upgrade", OLDEST_SUPPORTED);
+    await replaceAgents(hosts, installing("released.deb", "old"), OLDEST_SUPPORTED);
     deepEqual(await served(), ["v4 two", "v4 two"]);
     await deploy(lb, "v5", "two", "-retain");
     await deploy(lb, "v6", "six", "-retain");
