@@ -127,6 +127,7 @@ jobs:
           (cd "$RUNNER_TEMP" && apt-get download serf && dpkg-deb --extract serf_*.deb hashicorp)
           export HASHICORP_SERF="$RUNNER_TEMP/hashicorp/usr/bin/serf"
           SERF_BINARY="$PWD/dist/targets/$TARGET/serf" deno task test:binary
+          SERF_BINARY="$PWD/dist/targets/$TARGET/serf" deno task test:ui
       - name: Build the container image
         if: runner.os == 'Linux'
         run: |

@@ -22,18 +22,23 @@ Deno.test({
           await page.getByText("Live", { exact: true }).waitFor();
         }
         let lTime = 0;
-        // A tab can miss an event while it changes streams, so this sends new ones until all tabs have the same one.
-        const reachAll = () =>
-          eventually("all tabs show an event", PATIENCE_MS, async () => {
+        // A tab can miss an event while it changes streams, so this sends new ones until one of them is in all tabs.
+        const reachAll = () => {
+          const sent: string[] = [];
+          return eventually("all tabs show an event", PATIENCE_MS, async () => {
             const name = `news-${++lTime}-`;
+            sent.push(name);
             source.emit({ event: "user", atMs: lTime, name, payload: "", lTime });
-            const entries = context.pages().map((page) => page.locator(".timeline li", { hasText: name }));
-            const texts = await Promise.all(
-              entries.map((entry) => entry.first().textContent({ timeout: 5_000 }).catch(() => null)),
+            const tabs = await Promise.all(
+              context.pages().map((page) =>
+                page.locator(".timeline li", { hasText: "news-" }).allTextContents()
+              ),
             );
-            deepEqual(texts.filter((text) => text !== null && !text.endsWith(name)), []);
-            return !texts.includes(null);
-          });
+            // A count follows the name of an event that has arrived twice.
+            deepEqual(tabs.flat().filter((text) => !/news-\d+-$/.test(text)), []);
+            return sent.some((name) => tabs.every((texts) => texts.some((text) => text.endsWith(name))));
+          }, 1_000);
+        };
         await reachAll();
         await context.pages()[0].close();
         await reachAll();
