@@ -71,7 +71,10 @@ function whyMarkedBad(
   return undefined;
 }
 
-/** A plain rollback may finish one that named a version, but must not send a working host to a different version. */
+/**
+ * A plain rollback may finish one that named a version, but must not send a working host to a different version. Nor may
+ * it try the named version on working hosts, and skip the host where it has just failed.
+ */
 function whyNotAsNamed(
   history: DeploymentHistory,
   mark: RollbackMark,
@@ -83,9 +86,13 @@ function whyNotAsNamed(
   ).sort(byRevision);
   for (const [member, version] of destinations) {
     const named = restoredBy(earlier.findLast(({ hasSelected }) => hasSelected(member))?.mark ?? mark);
-    if (named === undefined || isCompatible(named, version) || !history.hosts.get(member)!.isCurrent) {
-      continue;
-    }
+    if (named === undefined || isCompatible(named, version)) continue;
+    const host = history.hosts.get(member)!;
+    const spreadsFailure = isCompatible(identityOf(lastRunOf(host) ?? version), named) &&
+      destinations.entries().some(([other, to]) =>
+        isCompatible(to, named) && history.hosts.get(other)!.isCurrent
+      );
+    if (!host.isCurrent && !spreadsFailure) continue;
     return `${member} would go back to ${quoted(version)}, but the last rollback asked for ${quoted(named)}`;
   }
   return undefined;
