@@ -60,7 +60,10 @@ export class Past {
   readonly markedBad = new HostSets();
   /** The part of {@linkcode markedBad} that rollbacks have caused. */
   readonly takenBack = new HostSets();
-  /** An older version that a command has installed again after one that a rollback has named. It may count as marked bad. */
+  /**
+   * A version that may or may not count as marked bad. Either a command installed it again after a newer one that a
+   * rollback has named, or it failed on the host and was then rolled out only to others.
+   */
   readonly leftBehind = new HostSets();
   /** The hosts that a rollback has taken off a version, and on which that has not worked again. */
   readonly takenOff = new HostSets();
@@ -226,12 +229,15 @@ export class Past {
       act.retainedBefore === payload && this.succeeded.has(version.text, host) && back.length === 0 &&
       !this.#wasSentBack(host, version) &&
       this.rankOf(before.get(host)!.version ?? version) < this.rankOf(version);
-    if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text && !isCatchUp(host))) {
+    const isChange = forward.some(({ host }) =>
+      this.lastGoodOn(host)?.text !== version.text && !isCatchUp(host)
+    );
+    if (isChange) {
       this.#changes.push({ version, scope: scopeOf(act, order), isUndone: false });
       this.#turns.push({ scope: scopeOf(act, order), changed: "version" });
     }
     const movesNoHost = forward.every((run) => replacesNoVersion(act, run));
-    if (order.env !== undefined && forward.length > 0 && movesNoHost) {
+    if (order.env !== undefined && forward.length > 0 && (movesNoHost || !isChange)) {
       this.#turns.push({ scope: scopeOf(act, order), changed: "both" });
     }
     if (back.length > 0) this.#setUndone(act.selected, true);
@@ -323,13 +329,20 @@ export class Past {
     }
   }
 
-  /** Trying a version again on some hosts does not overrule its rollback on the others. */
+  /** Trying a version again on some hosts does not overrule its rollback on the others, nor disprove its failure there. */
   #clear(version: Version, { before, selected }: Act): void {
-    const others = [...before.keys()].filter((host) =>
-      !selected.includes(host) && this.takenBack.has(version.text, host)
+    const { text } = version;
+    const others = [...before.keys()].filter((host) => !selected.includes(host));
+    const failures = this.acts.flatMap(({ runs }) => runs).filter((run) =>
+      run.version.text === text && !run.hasSucceeded
     );
-    for (const sets of [this.markedBad, this.takenBack, this.leftBehind]) sets.delete(version.text);
-    this.#takeBack([version], others);
+    const failed = others.filter((host) =>
+      this.markedBad.has(text, host) && failures.some((run) => run.host === host)
+    );
+    const takenBack = others.filter((host) => this.takenBack.has(text, host));
+    for (const sets of [this.markedBad, this.takenBack, this.leftBehind]) sets.delete(text);
+    this.leftBehind.add(text, failed);
+    this.#takeBack([version], takenBack);
   }
 }
 
