@@ -3,7 +3,7 @@ import { listNames } from "../../base/human_text.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { UNLISTED_ADVICE } from "../model/secret_text.ts";
-import { isRunning, releasesOf } from "../rollback/history.ts";
+import { isRunning, releasesOf, targetsOf } from "../rollback/history.ts";
 import { hasNotBegun, rollbacksOf } from "../rollback/outcomes.ts";
 import { DROPPED } from "../model/sends.ts";
 import type { Secrets } from "../secrets/choice.ts";
@@ -16,9 +16,15 @@ const LISTED_MAX = 4;
 
 /** A: one secret for hosts that use different ones. */
 export function checkGroups(command: Command, secrets: Secrets, draft: Draft): void {
-  const groups = command.settings.allGroups ? [] : groupsOf(secrets, draft);
+  const { settings, history, inquiry } = command;
+  const releases = releasesOf(history).filter((each) => !isRunning(history, each));
+  const recent = releases.slice(Math.max(0, releases.findLastIndex(({ isSelection }) => !isSelection)));
+  const isListed = (name: string) => secrets.hosts.has(name) || inquiry.answers.has(name);
+  const groups = settings.allGroups
+    ? []
+    : groupsOf(secrets, draft, !targetsOf(recent).values().every(isListed));
   if (groups.length <= 1) return;
-  const hosts = groups.slice(0, LISTED_MAX).map(listNames).join("; ");
+  const hosts = groups.slice(0, LISTED_MAX).join("; ");
   throw new Error(
     `The selected hosts use ${groups.length} different copies of ${draft.file} (${hosts}), and this would replace them all. ` +
       "Select one group with -tag or -node. To give all of them the same copy, run: " +

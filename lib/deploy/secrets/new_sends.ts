@@ -1,7 +1,20 @@
 /** Decides what a rollout adds to the list of sends, and refuses one that would give a host the wrong secret. Pure. */
 import { ENV_FILE } from "../../app_contract/file_names.ts";
-import { byPlace, byRank, DROPPED, isByName, selectorKey, type Send, withId } from "../model/sends.ts";
+import { firstOfEach } from "../../base/collections.ts";
+import { listNames } from "../../base/human_text.ts";
+import {
+  byPlace,
+  byRank,
+  DROPPED,
+  isByName,
+  isForAll,
+  type Selector,
+  selectorKey,
+  type Send,
+  withId,
+} from "../model/sends.ts";
 import { keyIn, lastSuccess, type Recipient, Secrets, selects } from "./choice.ts";
+import { selectorText } from "./selector.ts";
 
 /** A send whose `kind` is not decided yet. */
 export type Draft = Omit<Send, "id" | "kind" | "isOk">;
@@ -26,15 +39,43 @@ export function sendsOf(secrets: Secrets, drafts: readonly Draft[], changesVersi
 /**
  * Refusal A: one secret for hosts that use different ones, even if they are down. A canary that got the new content by
  * `-node` doesn't count.
- * @returns the hosts by the copy that they use. There is a conflict if there is more than one group.
+ * @param hasUnlisted true if the leader doesn't list some host of the recent releases.
+ * @returns who uses each copy, as text. There is a conflict if there is more than one group.
  */
-export function groupsOf(secrets: Secrets, { file, key, to }: Draft): string[][] {
-  const copies = selectedBy(secrets, to).map((host) => ({ host, send: secrets.confirmedSendOf(host, file) }))
-    .filter(({ host, send }) =>
-      send ? send.key !== key || !isByName(send.to) || send.isMigrated : lastSuccess(host)
-    );
-  const groups = Map.groupBy(copies, ({ send }) => send?.key ?? DROPPED).values();
-  return Array.from(groups, (same) => same.map(({ host }) => host.name));
+export function groupsOf(secrets: Secrets, draft: Draft, hasUnlisted: boolean): string[] {
+  const isCanary = ({ key, to, isMigrated }: Send) => key === draft.key && isByName(to) && !isMigrated;
+  const copies = selectedBy(secrets, draft.to).map((host) => ({
+    host,
+    send: secrets.confirmedSendOf(host, draft.file),
+  }))
+    .filter(({ host, send }) => send ? !isCanary(send) : lastSuccess(host));
+  const groups = Map.groupBy(copies, ({ send }) => send?.key ?? DROPPED);
+  const others = unlistedSends(secrets, draft, hasUnlisted).filter((send) =>
+    !isCanary(send) && !groups.has(send.key)
+  );
+  return [
+    ...groups.values().map((same) => listNames(same.map(({ host }) => host.name))),
+    ...firstOfEach(others, ({ key }) => key)
+      .map(({ to }) => `hosts missing from the member list may use the one sent to ${selectorText(to)}`),
+  ];
+}
+
+/**
+ * A leader doesn't list hosts that went down before it started, or a day ago. A command for all listed hosts may cover
+ * those too, so this finds the copies that are in force for a filter which selects no listed host.
+ */
+function unlistedSends(secrets: Secrets, { file, to }: Draft, hasUnlisted: boolean): Send[] {
+  if (isByName(to) || selectedBy(secrets, to).length < secrets.hosts.size) return [];
+  const sends = secrets.sends.filter((send) => send.file === file && send.isOk && send.undone.length === 0);
+  const since = sends.findLastIndex((send) => isForAll(send.to) || selectorKey(send.to) === selectorKey(to));
+  const newest = new Map(sends.slice(Math.max(0, since)).map((send) => [selectorKey(send.to), send]));
+  const listed = new Set(secrets.hosts.values().flatMap((host) => secrets.sentTo(host)));
+  // Another value of the same tag means another group.
+  const isApart = ({ tags = {} }: Selector) =>
+    Object.keys(to.tags ?? {}).some((tag) => Object.hasOwn(tags, tag));
+  return [...newest.values()].filter((send) =>
+    isForAll(send.to) ? hasUnlisted && isForAll(to) : !listed.has(send) && !isApart(send.to)
+  );
 }
 
 /**

@@ -198,3 +198,32 @@ Deno.test("a host that returns during the rollback of a secret follows it afterw
   await world.pass(400_000);
   equal(site.state, "p1=v1[a1+E1] p2=v1[a1+E1] p3=v1[a1+E1]");
 });
+
+for (const groups of ["env=P1; v1 env=S1 @S", "env=P1; v1 env=S1 @s1", "env=S1; v1 env=P1 @P"]) {
+  for (const loss of ["down p1; up p1", "prune s1"]) {
+    Deno.test(`a forgotten filter is refused for a group that the leader doesn't list: ${groups}; ${loss}`, async () => {
+      const start = `hosts p1 p2 s1; v1 R app=a1 ${groups}; down s1; ${loss}`;
+      const site = await playTo(`${start}; v1 env=P2 via=p1`, "p1=v1[a1+P1] p2=v1[a1+P1] refused A");
+      match(
+        site.last.output,
+        /\(p1 and p2; hosts missing from the member list may use the one sent to [^;]*\)/,
+      );
+      await play(site, "paste", "p1=v1[a1+P2] p2=v1[a1+P2] exit 0");
+      await play(site, "v1 env=P3 via=p1", "p1=v1[a1+P3] p2=v1[a1+P3] exit 0");
+    });
+  }
+}
+
+Deno.test("a group that the leader doesn't list holds up only a filter that may select it", async () => {
+  const start = "hosts p1 p2 s1; v1 R app=a1 env=P1; v1 env=S1 @S; down s1; down p1; up p1";
+  const site = await playTo(`${start}; v1 env=P2 @shop via=p1`, "p1=v1[a1+P1] p2=v1[a1+P1] refused A");
+  await play(site, "v1 env=P2 @P via=p1; up s1", "p1=v1[a1+P2] p2=v1[a1+P2] s1=v1[a1+S1] exit 0");
+});
+
+Deno.test("a host that was removed holds up no secret, if it had the same copy as the others", async () => {
+  const site = await playTo(
+    "hosts p1 p2; v1 R app=a1 env=E1; down p2; prune p2; v1 env=E2",
+    "p1=v1[a1+E2] exit 0",
+  );
+  await play(site, "v1 env=E3 @p1; v1 env=E3", "p1=v1[a1+E3] exit 0");
+});

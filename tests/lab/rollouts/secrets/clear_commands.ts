@@ -21,7 +21,24 @@ export function isClear(deed: CommandDeed, earlier: readonly CommandDeed[], ledg
   if (order.kind === "rollback") return isClearRollback(order, targets, earlier);
   const retainsForOthers = order.flags.includes("-retain") && !before.every((host) => selects(order, host));
   if (order.kind !== "rollout" || retainsForOthers) return false;
-  return SECRETS.every((file) => isClearSecret(deed, file, ledger)) && isClearVersion(deed, earlier);
+  const isClearFor = (file: string) =>
+    isClearSecret(deed, file, ledger) && !mayReachOthers(deed, earlier, file, ledger);
+  return SECRETS.every(isClearFor) && isClearVersion(deed, earlier);
+}
+
+/** Nobody can tell a host that was removed, or a group that lost its last host, from one that is only switched off. */
+function mayReachOthers(
+  { order, before }: CommandDeed,
+  earlier: readonly CommandDeed[],
+  file: string,
+  ledger: Ledger,
+): boolean {
+  if (!order.files.has(file) || order.flags.includes("-all-groups")) return false;
+  if (order.nodes.length > 0 || !before.every((host) => selects(order, host))) return false;
+  const isRemoved = ({ name }: Member) => !before.some((host) => host.name === name);
+  const filtered = ledger.all(file).filter(({ to }) => hasFilter(to));
+  return filtered.some(({ to }) => !before.some((host) => selects(to, host))) ||
+    filtered.length > 0 && earlier.some((each) => each.before.some(isRemoved));
 }
 
 /** All selected hosts share the copy that the command replaces. If it sends none, some target already has its own. */
