@@ -24,7 +24,7 @@ export function pathsInList(text: string | undefined): string[] {
 
 /** True if the file is the path itself, is inside it, or belongs to the SQLite database there. */
 export function isCoveredBy(file: string, path: string): boolean {
-  return file === path || pathsCovering(file).includes(path);
+  return coverTest([path])(file);
 }
 
 /** Like {@linkcode isCoveredBy}, for many paths. An application can have a database for each of its customers. */

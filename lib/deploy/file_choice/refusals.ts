@@ -3,7 +3,7 @@ import { listNames } from "../../base/human_text.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { UNLISTED_ADVICE } from "../model/secret_text.ts";
-import { isRunning, releasesOf, targetsOf } from "../rollback/history.ts";
+import { endedReleases, targetsOf } from "../rollback/history.ts";
 import { hasNotBegun, rollbacksOf } from "../rollback/outcomes.ts";
 import { DROPPED } from "../model/sends.ts";
 import type { Secrets } from "../secrets/choice.ts";
@@ -17,7 +17,7 @@ const LISTED_MAX = 4;
 /** A: one secret for hosts that use different ones. */
 export function checkGroups(command: Command, secrets: Secrets, draft: Draft): void {
   const { settings, history, inquiry } = command;
-  const releases = releasesOf(history).filter((each) => !isRunning(history, each));
+  const releases = endedReleases(history);
   const recent = releases.slice(Math.max(0, releases.findLastIndex(({ isSelection }) => !isSelection)));
   const isListed = (name: string) => secrets.hosts.has(name) || inquiry.answers.has(name);
   const groups = settings.allGroups
@@ -68,9 +68,7 @@ function findOutdated(
   changes: Partial<Settings>,
 ): { effect: string; commands: string } | undefined {
   const { settings, history, takers } = command;
-  const releases = releasesOf(history).filter((each) =>
-    !isRunning(history, each) && !hasNotBegun(history, each)
-  );
+  const releases = endedReleases(history).filter((each) => !hasNotBegun(history, each));
   const firstOf = (payload: string | undefined) => releases.findIndex(({ version }) => version === payload);
   const last = releases.findLast(({ version }) => version === settings.version);
   if (last === undefined || namesVersion(command)) return undefined;

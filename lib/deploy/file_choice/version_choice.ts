@@ -17,7 +17,7 @@ import { fileFlags, filesText } from "../model/advised_command.ts";
 import type { Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { identityOf, type VersionGroup } from "../model/version_identity.ts";
-import { groupsText, isRunning, type MemberHistory, quoted, releasesOf } from "../rollback/history.ts";
+import { endedReleases, groupsText, type MemberHistory, quoted } from "../rollback/history.ts";
 import { hasNotBegun } from "../rollback/outcomes.ts";
 import { type Command, commandWith, namesVersion, onlyOn } from "./command.ts";
 
@@ -144,7 +144,7 @@ export class VersionChoice {
   /** A payload's build may be down, rolled back or never installed. Older files must still not get its label. */
   #checkLostBuild(): void {
     const { settings, history, named, dropped } = this.#command;
-    const releases = releasesOf(history).filter((each) => !isRunning(history, each));
+    const releases = endedReleases(history);
     // Its build may have kept files from earlier releases that have not reached the targets either.
     const present = new Set(this.#presentVersions().map(({ version }) => version));
     const since = releases.findLastIndex(({ version }) => present.has(version));

@@ -29,11 +29,12 @@ export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
  * @throws {Error} if the selection is invalid, or probably not what the user meant.
  */
 export async function findMembers(
-  { cluster: { roster, clock, calls }, retained, records }: LeaderContext,
+  leader: LeaderContext,
   fleet: Fleet,
   { filterNodes, alsoNodes, ...settings }: Settings,
   asksAll: boolean,
 ): Promise<void> {
+  const { cluster: { roster, clock, calls }, retained } = leader;
   const filterTags = new Map(Object.entries(settings.filterTags));
   const unknown = filterNodes.find((name) => roster.member(name) === undefined);
   if (unknown !== undefined) throw new Error(`The cluster has no member '${unknown}'`);
@@ -72,24 +73,32 @@ export async function findMembers(
   for (const { name } of [...selected, ...down]) fleet.everSelected.add(name);
   const isTarget = ({ name }: MemberRecord) => fleet.facts.get(name)?.isTarget;
   const targets = [...selected].filter(isTarget);
-  const { releases } = records.releases.of(settings.name);
-  const value = retained.table.valueOf(settings.name);
-  const since = releases.findLastIndex(({ version }) => value && version === versionIn(value).version);
-  const known = [
-    ...releases.slice(Math.max(0, since)).flatMap(({ targets = [], away = [] }) => [...targets, ...away]),
-    ...fleet.unlisted.map(({ member }) => member),
-    ...roster.missing?.list().map(({ name }) => name) ?? [],
-  ];
   fleet.members = {
     all,
     selected: [...selected],
     targets: namesOf(targets),
     outside: namesOf(all.filter((member) => !selected.has(member) && isTarget(member))),
-    omitsUnlisted: wanted.size + filterTags.size > 0 && known.some((name) => !roster.member(name)),
+    omitsUnlisted: wanted.size + filterTags.size > 0 && hasUnlistedHost(leader, fleet, settings.name),
     warnings: selected.size === 0
       ? [await whyNobody(tagged(named), filterTags, clock)]
       : checkPlainWords(tagged(alsoNodes === undefined ? targets : []), filterTags),
   };
+}
+
+/** True if this agent doesn't list a host that is known to be down, or that the retained version was meant for. */
+function hasUnlistedHost(
+  { cluster: { roster }, retained, records }: LeaderContext,
+  fleet: Fleet,
+  name: string,
+): boolean {
+  const { releases } = records.releases.of(name);
+  const value = retained.table.valueOf(name);
+  const since = releases.findLastIndex(({ version }) => value && version === versionIn(value).version);
+  return [
+    ...releases.slice(Math.max(0, since)).flatMap(({ targets = [], away = [] }) => [...targets, ...away]),
+    ...fleet.unlisted.map(({ member }) => member),
+    ...roster.missing?.list().map((member) => member.name) ?? [],
+  ].some((member) => !roster.member(member));
 }
 
 /**

@@ -218,6 +218,11 @@ export function isRunning(history: DeploymentHistory, { revision }: KnownRelease
   return runningReleases(history).some((each) => isSameRevision(each, revision));
 }
 
+/** The releases that are not running, oldest first. */
+export function endedReleases(history: DeploymentHistory): KnownRelease[] {
+  return releasesOf(history).filter((release) => !isRunning(history, release));
+}
+
 export function runningReleases(history: DeploymentHistory): Revision[] {
   return [...history.stopped ?? [], ...everyoneIn(history).flatMap(({ running }) => running)];
 }

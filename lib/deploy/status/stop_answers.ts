@@ -11,7 +11,7 @@ import { userOf } from "../model/labels.ts";
 import { requesterText } from "../model/run_text.ts";
 import { GET_TICKET, STOP, type StopReply, type StopRequest } from "../peers/calls.ts";
 
-/** @param process tells this process's tickets from those of an earlier one, whose clock had another origin. */
+/** @param process tells this process's tickets from an earlier process's, whose clock had another origin. */
 export function serveStops(host: Host, state: HostState, leader: Leader, process: number): void {
   const { calls, clock } = host.cluster;
   calls.serve(GET_TICKET, () => ({ process, atMs: clock.nowMs() }));

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { commandAt, sleep } from "../../../tests/lab/agents.ts";
 import { BenchCluster } from "./cluster.ts";
 import { memoryKib } from "./measure.ts";
+import { withFilesHandler } from "./files_handler.ts";
 import { figure, type Group } from "./meter.ts";
 
 const ROLLOUTS = 200;
@@ -10,7 +11,7 @@ const FILE_BYTES = 2_000_000;
 /** An agent collects its garbage when it has been idle for 4 s. */
 const REST_MS = 15_000;
 /** It prints 1.1 kB in short lines, as a build does. */
-const HANDLER = { command: "/usr/bin/seq 300", events: ["user:deploy"], files: true, retained: true };
+const COMMAND = "/usr/bin/seq 300";
 
 export const ROLLOUT_MEMORY_GROUP: Group = {
   name: "memory-in-use",
@@ -20,7 +21,7 @@ export const ROLLOUT_MEMORY_GROUP: Group = {
   ),
   open: async (side, { scale }) => {
     const directory = await Deno.makeTempDir();
-    await Deno.writeTextFile(`${directory}/config.json`, JSON.stringify(configuration()));
+    await Deno.writeTextFile(`${directory}/config.json`, JSON.stringify(withFilesHandler(COMMAND)));
     const cluster = await BenchCluster.start(side, 2, [`-config-file=${directory}/config.json`]);
     try {
       for (let number = 0; number < ROLLOUTS * scale; number++) {
@@ -52,12 +53,4 @@ async function rollOut({ side, agents }: BenchCluster, path: string, number: num
     "deploy",
     `v${number}`,
   );
-}
-
-function configuration(): object {
-  return {
-    encrypt_key: randomBytes(32).toString("base64"),
-    snapshot_path: "snapshot",
-    event_handlers: [HANDLER],
-  };
 }
