@@ -79,18 +79,18 @@ export function migrateRuns(
     const back = rolledBack && selects(rolledBack, host) ? rolledBack : allWentBack ? {} : { nodes: [self] };
     const first = found.filter(({ to }) => selects(to, host)).sort(byRank).at(-1) ??
       ownSend(self, file, runs.slice(...streakAt(runs, index)));
+    // 2.0.0 spared the hosts that the earlier copy was not meant for, even if the command selected them.
+    const movedTo = ({ to }: Send): Selector =>
+      back.nodes ? { nodes: back.nodes.filter((name) => selects(to, { ...host, name })) } : to;
     // An undone send stays undone, so a host that has returned to its copy needs another in the same place.
     const stands = ({ id }: Send) => !sends.some((send) => send.id === id && isUndone(send, host));
     const again = sends.filter((send) => send.key === key && send.rank === first.rank);
     const own = [first, ...again].find(stands) ??
-      withId({ ...first, ...!isForAll(back) && { to: back }, stamp, requested: stamp });
+      withId({ ...first, to: movedTo(first), stamp, requested: stamp });
     // A host that went back to an earlier copy must not move forward again.
     const abandoned = sends.filter((send) => send.key !== key && byRank(send, own) > 0 && send.stamp < stamp)
       .filter(stands);
-    // 2.0.0 spared the hosts that the earlier copy was not meant for, even if the command selected them.
-    const gone = back.nodes
-      ? { nodes: back.nodes.filter((name) => selects(own.to, { ...host, name })) }
-      : own.to;
+    const gone = movedTo(own);
     // A send to a tag also lists the hosts that it reached. If they all went back, it is not for later hosts either.
     const isOver = ({ to }: Send) =>
       to.tags && to.hashed && hashesIn(to).every((hash) => hashesIn(gone).includes(hash));

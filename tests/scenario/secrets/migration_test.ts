@@ -205,6 +205,12 @@ testUpgrade(
 );
 
 testUpgrade(
+  "migration: a rollback that returned a host to its own secret doesn't give it to the other selected hosts",
+  `hosts p1 p2; v1 R app=a1 env=E1; v2 K app=a2; v3 app=a3 env=E3 @p2; v2 @p2; rb @P; upgrade => same;
+  v4 app=a4 => p1=v4[a4+E1] p2=v4[a4+E3]`,
+);
+
+testUpgrade(
   "migration: a host keeps its secret after a rollback that was repeated",
   `hosts p1 s1; v1 R app=a1 env=E1; v2 app=a2 env=E2 @S; v2 @p1; rb @S; rb; rb; upgrade => same;
   v3 app=a3 => p1=v3[a3+E1] s1=v3[a3+E1]`,
