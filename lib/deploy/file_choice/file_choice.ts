@@ -7,6 +7,7 @@ import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import { askHistory } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
+import { checkRetainable } from "../fleet/member_selection.ts";
 import { changesGoodVersion, type PastRun } from "../model/release.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { awaitedText, sendingCommand } from "../model/secret_text.ts";
@@ -78,6 +79,8 @@ export class FileChoice {
     if (inquiry === undefined) return settings;
     const history = await askHistory(this.#leader, fleet, settings);
     const { version, namedFiles, dropped = [], keepFiles } = settings;
+    // The other refusals suggest the user's command, so its flags must be acceptable.
+    if (history.value?.version !== version) checkRetainable(fleet, settings);
     const secretNames = inquiry.files;
     const command: Command = {
       settings,

@@ -3,6 +3,7 @@
  * modified.
  */
 import { compareBytewise } from "../../base/go_text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { askTwice } from "../../peers/peer_calls.ts";
 import { hasLeft, isCallable } from "../../peers/roster.ts";
 import { type RetainedEntry, versionIn } from "../../retained/entry.ts";
@@ -183,6 +184,16 @@ export function behindOutside(fleet: Fleet, version: string): string[] {
   const inside = new Set(selected);
   const { silent } = absentOf(fleet, all.filter((member) => !inside.has(member)));
   return [...outside.filter((name) => fleet.facts.get(name)!.current !== version), ...silent];
+}
+
+/** @throws {Error} if `-retain` would make unselected members deploy. */
+export function checkRetainable(fleet: Fleet, { retain, version }: Settings): void {
+  const behind = retain ? behindOutside(fleet, version) : [];
+  if (behind.length === 0) return;
+  throw new Error(
+    `-retain cannot be used while unselected hosts may lack the payload, because ${listNames(behind)} ` +
+      "would then deploy it immediately. Omit -retain, or select all hosts and use -skip-current",
+  );
 }
 
 /** True if no member outside the selection may be a target, unless it is up and has this version. */

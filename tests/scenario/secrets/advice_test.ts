@@ -140,3 +140,10 @@ for (const [refusal, sequence, message, ...ways] of REFUSALS) {
     });
   }
 }
+
+Deno.test("a refusal doesn't suggest a command whose -retain would be refused in turn", async () => {
+  const site = await Site.play(
+    "hosts p1 p2 s1; v1 R app=a1 env=E1; v1 env=E2 @p2; v2 R app=a2 env=E3 @P",
+  );
+  match(site.last.output, /-retain cannot be used while unselected hosts may lack the payload/);
+});
