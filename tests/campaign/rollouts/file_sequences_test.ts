@@ -1,5 +1,6 @@
 import { Checker } from "../../lab/rollouts/secrets/checker.ts";
 import { playRandomSequence } from "../../lab/rollouts/secrets/random_sequence.ts";
+import { Trial } from "../../lab/rollouts/secrets/trial.ts";
 import { deepEqual } from "../../support/assert.ts";
 import { seeds } from "../../support/size.ts";
 
@@ -34,3 +35,15 @@ Deno.test("The checker notices a skipped host, and advice that is refused or sen
   deepEqual(kindsOf({ payload: "v2", isPasted: true, exitCode: 1 }), ["advice"]);
   deepEqual(kindsOf({ payload: "v0", files: new Map(), isPasted: true, isRefused: true }), ["advice"]);
 });
+
+// deno-fmt-ignore
+const HARMLESS = [
+  ["a new host gets the first .env, which came from an edit", "hosts p1 s1; v1 R app=a1; appenv p1 E3; up p3"],
+  ["a suggestion needs an archive that only hosts which are down have", "hosts p1 p2; v1 R app=a1 env=E1; down p1; lose p2; v1 S R; paste"],
+];
+
+for (const [situation, sequence] of HARMLESS) {
+  Deno.test(`The checker finds no violation if ${situation}`, async () => {
+    deepEqual((await Trial.play(sequence)).violations, []);
+  });
+}

@@ -66,8 +66,11 @@ export class Checker {
   }
 
   /** A suggested command works, and doesn't send whatever archive is at hand under another label. */
-  *#judgeAdvice({ order }: CommandDeed): Findings {
-    if (order.isRefused) yield { kind: "advice", text: "the suggested command is refused" };
+  *#judgeAdvice({ order, before }: CommandDeed): Findings {
+    // If only hosts that are down have the version, no command can work without the user's own archive.
+    const holders = before.filter(({ runs }) => runs.some(({ payload }) => payload === order.payload));
+    const isOutOfReach = order.kind === "rollout" && holders.length > 0 && holders.every(({ isUp }) => !isUp);
+    if (order.isRefused && !isOutOfReach) yield { kind: "advice", text: "the suggested command is refused" };
     const typed = this.#lastTyped!.order;
     for (const [name, content] of codeIn(order.files)) {
       if (content !== undefined && (order.payload !== typed.payload || !typed.files.has(name))) {

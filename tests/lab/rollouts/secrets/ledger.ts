@@ -70,8 +70,9 @@ export class Ledger {
     const envOf = ({ runs }: Member) => runs.at(-1)?.files.get("env");
     const edited = envOf(before.find(({ name }) => name === order.via)!);
     const content = order.files.get("env");
-    // The hosts that were never sent one share the lack of it.
-    const nodes = before.filter((host) => envOf(host) === undefined).map(({ name }) => name);
+    // The hosts that were never sent one share the lack of it. If no host has one, so do later hosts.
+    const lacking = before.filter((host) => envOf(host) === undefined).map(({ name }) => name);
+    const nodes = lacking.length === before.length ? [] : lacking;
     if (edited === undefined) {
       this.#sent.unshift({ file: "env", content, deed, to: { ...order, nodes }, doubts: [] });
     }
