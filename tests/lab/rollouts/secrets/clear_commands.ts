@@ -77,13 +77,19 @@ function isClearVersion({ order, before }: CommandDeed, earlier: readonly Comman
     before.some(({ isUp, runs }) => isUp && runs.at(-1)?.payload === order.payload);
 }
 
-/** The last two commands were successful releases of new payloads to all hosts, and some target ran both. */
+/**
+ * The last two commands were successful releases of new payloads to all hosts, and some target ran both. Without a named
+ * version, a target that skipped the first one could also return to what it had before.
+ */
 function isClearRollback(order: Order, targets: readonly Member[], earlier: readonly CommandDeed[]): boolean {
   const [good, bad] = earlier.slice(-2);
   const isRelease = (deed: CommandDeed) =>
     deed.order.kind === "rollout" && hasSucceeded(deed.order) && !hasFilter(deed.order) &&
     deed === earlier.find((each) => each.order.payload === deed.order.payload) &&
     targets.some(({ runs }) => deed.runs.some((run) => runs.includes(run)));
-  return bad !== undefined && isRelease(good!) && isRelease(bad) && !order.namesBuild &&
-    (order.payload ?? good!.order.payload) === good!.order.payload;
+  if (bad === undefined || !isRelease(good!) || !isRelease(bad) || order.namesBuild) return false;
+  const hasSkipped = ({ runs }: Member) =>
+    runs.some(({ payload }) => payload !== bad.order.payload) &&
+    !runs.some(({ payload }) => payload === good!.order.payload);
+  return order.payload === undefined ? !targets.some(hasSkipped) : order.payload === good!.order.payload;
 }
