@@ -81,7 +81,14 @@ export function earlierVersions(history: DeploymentHistory): VersionIdentity[] {
 
 /** True if the routes' main version is known to work on the hosts that would get it. */
 export function isKnownToWork(history: DeploymentHistory, routes: Routes): boolean {
-  return isProven(history, routes) && !failsEverywhere(history, routes.main);
+  const hosts = Array.from(routes.destinations.keys(), (member) => history.hosts.get(member)!);
+  return isProven(history, routes) && !failsEverywhere(history, routes.main) &&
+    !hosts.some((host) => host.isCurrent && onlyFailedInRollbacks(host, routes.main));
+}
+
+function onlyFailedInRollbacks({ runs }: MemberHistory, version: VersionIdentity): boolean {
+  const tries = runs.filter((run) => isCompatible(identityOf(run), version));
+  return tries.length > 0 && tries.every(({ intent, state }) => intent === "rollback" && state === "failed");
 }
 
 /** True if some members have the version now, and it failed on all of them. The version may have stopped working. */
