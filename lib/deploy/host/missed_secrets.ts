@@ -129,13 +129,13 @@ export class MissedSecrets {
 
 /**
  * A copy that came or went with a version may not suit this host's, unless the two have worked together. An older copy
- * is due only after a rollback that has not failed with it. Without one, the host has merely lost a tag.
+ * is due only after a rollback that has worked on other hosts. Without one, the host has merely lost a tag.
  */
 function isSafeToTake(choice: HostChoice, last: RecordedRun, sends: readonly Send[]): boolean {
   const { secrets = [], payload = "", files } = last;
   const { hosts } = choice.inquiry;
   const { version } = versionIn({ payload });
-  return differingSecrets({ secrets }, choice).some((file) => {
+  return differingSecrets({ secrets }, choice).every((file) => {
     const key = keyIn(choice, file);
     const [present, chosen] = [secrets, choice.secrets].map((uses) =>
       sends.find(({ id }) => id === uses.find((use) => use.file === file)?.send)
@@ -147,11 +147,10 @@ function isSafeToTake(choice: HostChoice, last: RecordedRun, sends: readonly Sen
     );
     if (present === undefined || chosen && byRank(chosen, present) > 0) {
       return hasWorked ||
-        sends.some((send) => send.kind !== "release" && send.file === file && send.key === key);
+        sends.some((send) => send.kind === "rotation" && send.file === file && send.key === key);
     }
-    const isFailing = hosts.some(({ runs }) =>
-      runs.at(-1)?.isOk === false && keyIn(runs.at(-1), file) === key
-    );
-    return present.undone.length > 0 && (hasWorked || present.kind !== "release") && !isFailing;
+    const users = hosts.flatMap(({ runs }) => runs.slice(-1)).filter((run) => keyIn(run, file) === key);
+    const isWorking = users.length > 0 && users.every(({ isOk }) => isOk);
+    return present.undone.length > 0 && (hasWorked || present.kind !== "release") && isWorking;
   });
 }
