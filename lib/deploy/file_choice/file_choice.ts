@@ -113,8 +113,8 @@ export class FileChoice {
     const drafts = sent.flatMap(({ file, key }): Draft[] => {
       const draft = { ...common, file, key };
       if (this.#edited !== undefined) return this.#editsOf(secrets, draft);
-      checkGroups(command, secrets, draft);
-      return isRepeat(secrets, draft) ? [] : [draft];
+      const mergesGroups = checkGroups(command, secrets, draft);
+      return !mergesGroups && isRepeat(secrets, draft) ? [] : [draft];
     });
     if (this.#keepFrom !== "") this.#checkRunning(command);
     else if (sent.length > 0) checkPayload(command);

@@ -3,7 +3,7 @@ import { listNames } from "../../base/human_text.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { UNLISTED_ADVICE } from "../model/secret_text.ts";
-import { endedReleases, targetsOf } from "../rollback/history.ts";
+import { endedReleases, releasesOf, targetsOf } from "../rollback/history.ts";
 import { hasNotBegun, rollbacksOf } from "../rollback/outcomes.ts";
 import { DROPPED } from "../model/sends.ts";
 import type { Secrets } from "../secrets/choice.ts";
@@ -14,16 +14,12 @@ import { type ChosenVersion, presentRunOf } from "./version_choice.ts";
 
 const LISTED_MAX = 4;
 
-/** A: one secret for hosts that use different ones. */
-export function checkGroups(command: Command, secrets: Secrets, draft: Draft): void {
+/** A: one secret for hosts that use different ones. @returns true if they do, but the user has allowed it. */
+export function checkGroups(command: Command, secrets: Secrets, draft: Draft): boolean {
   const { settings, history, inquiry } = command;
-  const releases = endedReleases(history);
-  const recent = releases.slice(Math.max(0, releases.findLastIndex(({ isSelection }) => !isSelection)));
   const isListed = (name: string) => secrets.hosts.has(name) || inquiry.answers.has(name);
-  const groups = settings.allGroups
-    ? []
-    : groupsOf(secrets, draft, !targetsOf(recent).values().every(isListed));
-  if (groups.length <= 1) return;
+  const groups = groupsOf(secrets, draft, !targetsOf(releasesOf(history)).values().every(isListed));
+  if (groups.length <= 1 || settings.allGroups) return groups.length > 1;
   const hosts = groups.slice(0, LISTED_MAX).join("; ");
   throw new Error(
     `The selected hosts use ${groups.length} different copies of ${draft.file} (${hosts}), and this would replace them all. ` +

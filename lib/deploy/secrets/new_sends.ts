@@ -6,11 +6,13 @@ import {
   byPlace,
   byRank,
   DROPPED,
+  hashesIn,
   isByName,
   isForAll,
   type Selector,
   selectorKey,
   type Send,
+  shortHash,
   withId,
 } from "../model/sends.ts";
 import { keyIn, lastSuccess, type Recipient, Secrets, selects } from "./choice.ts";
@@ -39,7 +41,7 @@ export function sendsOf(secrets: Secrets, drafts: readonly Draft[], changesVersi
 /**
  * Refusal A: one secret for hosts that use different ones, even if they are down. A canary that got the new content by
  * `-node` doesn't count.
- * @param hasUnlisted true if the leader doesn't list some host of the recent releases.
+ * @param hasUnlisted true if the leader doesn't list some host of the recorded releases.
  * @returns who uses each copy, as text. There is a conflict if there is more than one group.
  */
 export function groupsOf(secrets: Secrets, draft: Draft, hasUnlisted: boolean): string[] {
@@ -61,21 +63,24 @@ export function groupsOf(secrets: Secrets, draft: Draft, hasUnlisted: boolean): 
 }
 
 /**
- * A leader doesn't list hosts that went down before it started, or a day ago. A command for all listed hosts may cover
- * those too, so this finds the copies that are in force for a filter which selects no listed host.
+ * A leader doesn't list hosts that went down before it started, or a day ago. A command for all running hosts may cover
+ * them too, so this finds the copies that such hosts would still be using.
  */
 function unlistedSends(secrets: Secrets, { file, to }: Draft, hasUnlisted: boolean): Send[] {
-  if (isByName(to) || selectedBy(secrets, to).length < secrets.hosts.size) return [];
+  const hosts = [...secrets.hosts.values()];
+  if (isByName(to) || hosts.some((host) => host.runs.length > 0 && !selects(to, host))) return [];
+  // A migrated send to a tag also names the hosts that it reached.
+  const filterOf = (to: Selector) => to.tags ? JSON.stringify(to.tags) : selectorKey(to);
   const sends = secrets.sends.filter((send) => send.file === file && send.isOk && send.undone.length === 0);
-  const since = sends.findLastIndex((send) => isForAll(send.to) || selectorKey(send.to) === selectorKey(to));
-  const newest = new Map(sends.slice(Math.max(0, since)).map((send) => [selectorKey(send.to), send]));
-  const listed = new Set(secrets.hosts.values().flatMap((host) => secrets.sentTo(host)));
-  // Another value of the same tag means another group.
-  const isApart = ({ tags = {} }: Selector) =>
-    Object.keys(to.tags ?? {}).some((tag) => Object.hasOwn(tags, tag));
-  return [...newest.values()].filter((send) =>
-    isForAll(send.to) ? hasUnlisted && isForAll(to) : !listed.has(send) && !isApart(send.to)
-  );
+  const since = sends.findLastIndex((send) => isForAll(send.to) || filterOf(send.to) === filterOf(to));
+  const newest = new Map(sends.slice(Math.max(0, since)).map((send) => [filterOf(send.to), send]));
+  const listed = new Set(hosts.flatMap(({ name, groups }) => [shortHash(name), ...groups]));
+  return [...newest.values()].filter(({ to: other }) => {
+    if (isForAll(other)) return hasUnlisted && isForAll(to);
+    if (isByName(other)) return !hashesIn(other).every((hash) => listed.has(hash));
+    const isApart = Object.entries(other.tags!).some(([tag, value]) => (to.tags?.[tag] ?? value) !== value);
+    return !isApart && !listed.has(filterOf(other));
+  });
 }
 
 /**

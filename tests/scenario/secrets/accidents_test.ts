@@ -227,3 +227,39 @@ Deno.test("a host that was removed holds up no secret, if it had the same copy a
   );
   await play(site, "v1 env=E3 @p1; v1 env=E3", "p1=v1[a1+E3] exit 0");
 });
+
+const UNLISTED = "down s1; down p1; up p1";
+
+// deno-fmt-ignore
+const HIDDEN_GROUPS = [
+  ["after a new version", `v1 R app=a1 env=S1; v1 env=P1 @P; ${UNLISTED}; v1 app=a1b via=p1; v1 env=P2 via=p1`],
+  ["if a listed host once shared its copy", `v1 R app=a1 env=P1; v1 env=S1 @s1,p2; v1 env=P1 @p2; ${UNLISTED}; v1 env=P2 via=p1`],
+  ["if both filters have a tag in common", `v1 R app=a1 env=P1; v1 env=S1 @shop @S; ${UNLISTED}; v1 env=P2 @shop via=p1`],
+  ["while a member without a handler is down", `v1 R app=a1 env=P1; v1 env=S1 @S; ${UNLISTED}; down lb; v1 env=P2 @shop via=p1`],
+];
+
+for (const [situation, steps] of HIDDEN_GROUPS) {
+  Deno.test(`a group that the leader doesn't list is protected ${situation}`, async () => {
+    match(endOf(await Site.play(`hosts p1 p2 s1; ${steps}`)), /^p1=\S+P1] p2=\S+P1] refused A$/);
+  });
+}
+
+Deno.test("-all-groups is needed only once for a removed host, even if the secret stays the same", async () => {
+  const removed = "hosts p1 s1; v1 R app=a1 env=E1; v1 env=S1 @s1; down s1; prune s1";
+  await playTo(`${removed}; v2 app=a2 env=E1 ALL; v3 app=a3 env=E1`, "p1=v3[a3+E1] exit 0");
+});
+
+Deno.test("a returning host doesn't follow a rollback whose secret no live host is running with", async () => {
+  const site = await Site.play(
+    "hosts p1 p2; v1 R app=a1 env=E1; v1 env=E2; rb fail=p1; down p1; down p2; up p2",
+  );
+  await site.world.pass(150_000);
+  equal(site.state, "p2=v1[a1+E2]");
+});
+
+Deno.test("a returning host takes no secret that came with another version, even along with a rotation", async () => {
+  const missed = "hosts p1 p2 s1; handler key; v1 R app=a1 env=E1 key=K1; down p2; v2 app=a2 env=E2 @P";
+  for (const rotation of ["v2 key=K2 @P", "v2 env=E2 @p1"]) {
+    match((await Site.play(`${missed}; ${rotation}; up p2`)).state, / p2=v1\[a1\+E1\+K1] /);
+  }
+});

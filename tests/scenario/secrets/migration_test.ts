@@ -211,6 +211,12 @@ testUpgrade(
 );
 
 testUpgrade(
+  "migration: a removed canary holds up no rollout with the usual filter",
+  `hosts p1 p2; v1 app=a1 env=E1 @shop; v2 app=a2 env=E2 @p2; v2 app=a2 env=E2 @shop; v3 app=a3 env=E3 @shop;
+  down p2; prune p2; upgrade; v4 app=a4 env=E4 @shop => p1=v4[a4+E4]`,
+);
+
+testUpgrade(
   "migration: a host keeps its secret after a rollback that was repeated",
   `hosts p1 s1; v1 R app=a1 env=E1; v2 app=a2 env=E2 @S; v2 @p1; rb @S; rb; rb; upgrade => same;
   v3 app=a3 => p1=v3[a3+E1] s1=v3[a3+E1]`,
