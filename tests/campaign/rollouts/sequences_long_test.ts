@@ -55,7 +55,9 @@ const HARMLESS = [
   ["a suggestion takes a host off a version that failed elsewhere", "v1 R app=1 env=e1; join c; v2 R K app=4 fail=c; v2 K @a; v3 R K stop=1; down b; v4 R K; nobuild b; up b; fix b; rb v4"],
   ["a host returns to a named version that only another host has left", "v1 app=1 env=e1; v2 K; v3 K fail=b; v4 K app=4 fail=b; break v3; rb v3; rb; v6 K app=8 @a; rb"],
   ["a rollback undoes only the secret that came with a late catch-up", "v1 R app=1 env=e1; down b; v2 R K; nobuild b; up b; fix b; v2 R K env=e5 S; rb"],
-  ["a suggestion passes over a version that failed on one host, and was retried only on another", "v1 app=1 env=e1; v2 K app=2 fail=b; v2 K @a; lose b; v2 K app=5 S A fail=b; v3 K app=6 fail=b; rb; paste"],
+  ["a suggestion passes over a version that failed on one host, and was retried only on another", "v1 app=1 env=e1; v2 K app=2 fail=b; v2 K @a; lose b; v2 K app=5 S A fail=b; v3 K app=6 fail=b; rb"],
+  ["a host was broken before its canary", "v1 app=1 env=e1; v2 K; v3 K; break v2; rb v2 @a; v4 K app=6 @a; v4 K S A fail=b"],
+  ["a rebuilt host gets its secret, and catches up, during a rollback", "v1 R app=1 env=e1; v3 R K env=e7 fail=b; v3 R K S; lose b; rb"],
   ["a host that returns outdates the advice", "v1 R app=1 env=e1; v2 R K env=e3; break v1; rb; v3 R K env=e5; down b; rb; up b; paste"],
 ];
 

@@ -153,18 +153,15 @@ function* movesBystander(act: Act, _order: Order, past: Past): Findings {
   if (!isUnasked(act) || act.metOpenRollout || goesFurtherBack(act, past)) return;
   for (const { host, version } of act.runs) {
     const { isWorking, version: had } = act.before.get(host)!;
-    if (
-      !isWorking || had?.text === version.text || had?.text === past.lastChange(act.selected)?.version.text
-    ) {
-      continue;
-    }
+    if (!isWorking || had === undefined) continue;
+    if (had.text === version.text || had.text === past.lastChange(act.selected)?.version.text) continue;
     // A suggestion may also take a host off a version that has failed elsewhere.
     const isBad = (text: string) =>
       isPlainRollback(act)
         ? past.takenBack.has(text, host)
         : past.markedBad.has(text, host) || past.hasOnlyFailedOnSomeHost(text);
-    if (had !== undefined && isBad(had.text)) continue;
-    yield `${host} goes from ${had?.text} to ${version.text}, but the last change is ${
+    if (isBad(had.text)) continue;
+    yield `${host} goes from ${had.text} to ${version.text}, but the last change is ${
       past.lastChange(act.selected)?.version.text
     }`;
   }
@@ -192,6 +189,9 @@ function* leavesHostChanged(act: Act, order: Order, past: Past): Findings {
   for (const [host, { isWorking, version: had }] of liveHosts(act.before)) {
     const has = act.after.get(host)!.version;
     if (!isWorking || had === undefined || earlierTexts(host, act, order, past).includes(has!.text)) continue;
+    // Its canary has repaired the host, so there is no working state to return to.
+    const canary = past.canaries.find(({ payload }) => payload === order.payload);
+    if (had.payload === order.payload && canary?.before.get(host)?.isWorking === false) continue;
     // A new secret also brings a host that is behind to the retained version, which its rollback leaves in place.
     const isCatchUp = order.env !== undefined && act.retainedBefore === has!.payload &&
       past.succeeded.has(has!.text, host) && past.rankOf(had) < past.rankOf(has!);
