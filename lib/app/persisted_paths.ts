@@ -108,7 +108,7 @@ export function persistScripts(root: string, path: string, mayBeMissing = false)
 if [ ! -L ${quote(version)} ]; then echo "no version is deployed on this host. Use 'serf app add -persist'"
 elif [ "$(readlink "$source")" = "$target" ] && is_listed; then echo done
 elif [ "$(realpath -m "$source")" != "$source" ]; then echo "it is a link, or inside one, so its data is already elsewhere"
-elif [ ! -e "$source" ]; then ${mayBeMissing} || test -e "$target" || echo "the running version has no such file or directory"
+elif [ ! -e "$source" ]; then ${mayBeMissing} || test -e "$target" || echo "the running version has no such file or directory. If it will be created later, use 'serf app add -persist'"
 elif ${hasMount}; then echo "it contains a mount point. Unmount it"
 else for_shared "$source" 'test "$file" -ef "$other" || echo "$other already exists. Move away either that file or $file"' | head -n 1
 fi`;

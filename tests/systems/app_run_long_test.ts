@@ -35,7 +35,9 @@ urlpatterns = [path("health", lambda _: HttpResponse(",".join(user.username for 
 const DJANGO = {
   "settings.py": SETTINGS,
   "urls.py": URLS,
-  Procfile: `release: python3 -m django migrate
+  "manage.py": "from django.core.management import execute_from_command_line\nexecute_from_command_line()",
+  Procfile: `build: python3 -m venv --without-pip --system-site-packages .venv
+release: python3 -m django migrate
 web: python3 -m gunicorn -b :$PORT 'django.core.wsgi:get_wsgi_application()'`,
 };
 
