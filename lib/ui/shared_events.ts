@@ -11,6 +11,8 @@ import { eventStream, storedToken } from "./api.ts";
 const ANSWER_MS = 5_000;
 /** While two streams overlap, events arrive twice. A tab recognizes this many of the last ones. */
 const RECENT_MAX = 1_024;
+/** Outlives a stream, because a busy tab may pass on an event after this one has connected again. */
+const recent = new Set<string>();
 
 type Message =
   /** `hello` asks the tab that has the stream to send `open`. */
@@ -44,7 +46,6 @@ class Share {
   readonly #ownStream = new AbortController();
   readonly #ended = new AbortController();
   readonly #onHeard: () => void;
-  readonly #recent = new Set<string>();
   #output!: ReadableStreamDefaultController<string>;
   /** The tab whose stream this one uses. Undefined until its own stream is open. */
   #source: number | undefined = undefined;
@@ -113,9 +114,9 @@ class Share {
   }
 
   #deliver(data: string): void {
-    if (this.#hasOtherTabs && this.#recent.has(data) || this.#ended.signal.aborted) return;
+    if (this.#hasOtherTabs && recent.has(data) || this.#ended.signal.aborted) return;
     this.#output.enqueue(data);
-    if (this.#recent.add(data).size > RECENT_MAX) this.#recent.delete(this.#recent.values().next().value!);
+    if (recent.add(data).size > RECENT_MAX) recent.delete(recent.values().next().value!);
   }
 
   #post(message: Message): void {
