@@ -67,11 +67,12 @@ export function earlierVersions(history: DeploymentHistory): VersionIdentity[] {
   const worked = [...runs.filter(isGoodRun).flatMap(released), ...withoutRecords(history, runs)];
   const isEarlier = (each: Released) =>
     present === undefined || isNewer(present.revision, each.revision) && !isCompatible(each, present);
-  const choices = (versions: readonly Released[], members: readonly MemberHistory[]) =>
-    distinct(versions.filter(isEarlier).sort(byRevision).reverse().map(identityOf))
-      .filter((version) =>
-        reasonsToAvoid(history, version, members.map(({ member }) => member)).length === 0
-      );
+  const choices = (versions: readonly Released[], members: readonly MemberHistory[]) => {
+    // A host that is down may be back by the time that the user pastes the command.
+    const names = [...members.map(({ member }) => member), ...history.absent];
+    return distinct(versions.filter(isEarlier).sort(byRevision).reverse().map(identityOf))
+      .filter((version) => reasonsToAvoid(history, version, names).length === 0);
+  };
   const own = choices(worked, hosts);
   if (own.length > 0) return own;
   // A host that joined later has had no earlier version, so only the other hosts can vouch for one.

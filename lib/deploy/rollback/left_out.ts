@@ -48,8 +48,10 @@ function limitedReleases(
   version: VersionIdentity,
   all: readonly KnownRelease[],
 ): KnownRelease[] {
+  // A release in which each host kept its own build gave no build to another host.
   const own = all.filter((release) =>
-    isCompatible(identityOf(release), version) && !hasNotBegun(history, release)
+    isCompatible(identityOf(release), version) && !hasNotBegun(history, release) &&
+    !(release.isMixed && version.files)
   );
   return own.some((release) => isForAllHosts(history, release)) ? [] : own;
 }
