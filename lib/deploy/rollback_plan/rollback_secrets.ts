@@ -10,7 +10,7 @@ import {
   selectionFlags,
 } from "../model/advised_command.ts";
 import type { Settings } from "../model/request.ts";
-import { UNLISTED_ADVICE } from "../model/secret_text.ts";
+import { sendingCommand, UNLISTED_ADVICE } from "../model/secret_text.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import { quoted } from "../rollback/history.ts";
 import type { Routes } from "../rollback/routes.ts";
@@ -34,6 +34,29 @@ export function changedSecrets(
       return files.length === 0 ? [] : [[member, files] as const];
     }),
   );
+}
+
+/** The selected hosts that use a send which the rollback undoes, but can't get the copy from before it. */
+export function stuckHosts(
+  { history }: RollbackFacts,
+  secrets: Secrets | undefined,
+  settings: Settings,
+): { readonly members: readonly string[]; readonly text: string } | undefined {
+  const undone = new Set(settings.secrets?.sends.map(({ id }) => id));
+  const uses = [...history.hosts.keys()].flatMap((member) => {
+    const host = secrets?.hosts.get(member);
+    const { isLastResort, secrets: kept = [] } = host ? secrets!.chooseForRollback(host) : {};
+    return kept.filter(({ send }) => isLastResort && undone.has(send)).map(({ file }) => ({ member, file }));
+  });
+  if (uses.length === 0) return undefined;
+  const members = [...new Set(uses.map(({ member }) => member))];
+  const files = [...new Set(uses.map(({ file }) => file))];
+  const text =
+    `${listNames(files)} cannot be restored on ${
+      listNames(members)
+    }, because no live host has the earlier copy. ` +
+    `To send it again, run \`${sendingCommand(settings.name, versionIn(settings), files, members)}\``;
+  return { members, text };
 }
 
 /** The files that a rollback changes in a version with several, if they may be secrets which no handler lists. */

@@ -58,6 +58,9 @@ const HARMLESS = [
   ["a suggestion passes over a version that failed on one host, and was retried only on another", "v1 app=1 env=e1; v2 K app=2 fail=b; v2 K @a; lose b; v2 K app=5 S A fail=b; v3 K app=6 fail=b; rb"],
   ["a host was broken before its canary", "v1 app=1 env=e1; v2 K; v3 K; break v2; rb v2 @a; v4 K app=6 @a; v4 K S A fail=b"],
   ["a rebuilt host gets its secret, and catches up, during a rollback", "v1 R app=1 env=e1; v3 R K env=e7 fail=b; v3 R K S; lose b; rb"],
+  ["a rollback of a secret also repairs a broken host", "v1 app=1 env=e1; v2 K env=e3 fail=b; v2 K env=e4 @a; rb fail=a; v1 K; rb"],
+  ["a rebuilt host follows the others to a version that it once left", "v1 app=1 env=e1; down b; v2 K env=e2; up b; v2 K env=e3 S A fail=b; lose b; v3 K app=5 A fail=b"],
+  ["a rebuilt host has no earlier secret", "v1 app=1 env=e1; lose b; v1 K env=e4 S; rb @b"],
   ["a host that returns outdates the advice", "v1 R app=1 env=e1; v2 R K env=e3; break v1; rb; v3 R K env=e5; down b; rb; up b; paste"],
 ];
 

@@ -263,3 +263,19 @@ Deno.test("a returning host takes no secret that came with another version, even
     match((await Site.play(`${missed}; ${rotation}; up p2`)).state, / p2=v1\[a1\+E1\+K1] /);
   }
 });
+
+const REBUILT = "hosts p1 s1; v1 R app=a1 env=P1; v1 env=S1 @S; v1 env=E2 ALL; lose s1";
+const NOT_RESTORED = /\.env cannot be restored on s1, because no live host has the earlier copy/;
+
+Deno.test("a rollback of a secret that no selected host can undo is refused, and changes nothing", async () => {
+  const site = await playTo(`${REBUILT}; rb @S`, "p1=v1[a1+E2] s1=v1[a1+E2] exit 1");
+  match(site.last.output, NOT_RESTORED);
+  await play(site, "v2 app=a2", "p1=v2[a2+E2] s1=v2[a2+E2] exit 0");
+});
+
+Deno.test("a rollback of a secret names the hosts that have to keep it, and exits with 2", async () => {
+  const site = await playTo(`${REBUILT}; rb`, "p1=v1[a1+P1] s1=v1[a1+E2] exit 2");
+  match(site.last.output, NOT_RESTORED);
+  site.world.host("lb").largeFiles.inputs.set(".env", new TextEncoder().encode("V='S1'\n"));
+  await play(site, "paste", "p1=v1[a1+P1] s1=v1[a1+S1] exit 0");
+});

@@ -423,6 +423,11 @@ function* advisesBadly(act: Act, order: Order, past: Past): Findings {
     if (good.length > 0) yield `the refusal knows no earlier version, but ${good.at(-1)!.text} has worked`;
     return;
   }
+  // A host that came later never had the earlier secret, so only sending that again can help.
+  const stuck = /cannot be restored on (\w+)\b.*`serf rollout /.exec(refusal)?.[1];
+  const cameLater = ({ step }: Act) =>
+    !isOrder(step) && /lose|join/.test(step.kind) && step.words[0] === stuck;
+  if (past.acts.some(cameLater)) return;
   if (!NO_SAFE_CHOICE.test(refusal)) return yield "the refusal has no advice";
   // Hosts keep only their latest files (see files.md). The refusal must say so if that is the obstacle.
   const lost = /No live member has the files of (.*?)\. /.exec(refusal)?.[1] ?? "";

@@ -120,7 +120,10 @@ export class Past {
     const { step, selected, runs, before } = act;
     if (step.kind === "rollback") {
       const last = this.#lastTurn(selected);
-      const keepsVersions = runs.length > 0 && runs.every((run) => replacesNoVersion(act, run));
+      // A broken host also goes back to the version that last worked on it.
+      const onWorking = runs.filter(({ host }) => before.get(host)!.isWorking);
+      const telling = onWorking.length > 0 ? onWorking : runs;
+      const keepsVersions = runs.length > 0 && telling.every((run) => replacesNoVersion(act, run));
       return step.payload === undefined &&
         (last?.changed === "secret" || last?.changed === "both" && keepsVersions);
     }
@@ -184,7 +187,10 @@ export class Past {
     this.acts.push(act);
     for (const { version } of runs) if (!this.hasRun(version)) this.versions.push(version);
     for (const { host, version } of runs) this.#meantFor.add(version.text, [host]);
-    if (step.kind === "lose") this.#worked.delete(step.words[0]!);
+    if (step.kind === "lose") {
+      this.#worked.delete(step.words[0]!);
+      for (const { text } of this.versions) this.takenOff.delete(text, step.words[0]!);
+    }
     if (isOrder(step) && !isRefused(act)) {
       if (step.kind === "rollback") this.#addRollback(act, step);
       else this.#addRollout(act, step);
