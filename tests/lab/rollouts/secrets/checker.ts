@@ -185,7 +185,12 @@ export class Checker {
       const isLeft = order.payload === undefined
         ? present.payload === bad && runs.some(({ payload }) => payload !== bad)
         : rankOf(present.payload) > rankOf(order.payload);
-      if (isLeft) yield { kind: "not rolled back", text: `${host.name} keeps ${versionOf(present)}` };
+      // A host that never had another version may have none to return to, if the exit code says so.
+      const isStranded = order.payload === undefined && order.exitCode === 1 &&
+        host.runs.every(({ payload }) => payload === bad);
+      if (isLeft && !isStranded) {
+        yield { kind: "not rolled back", text: `${host.name} keeps ${versionOf(present)}` };
+      }
       if (!isFresh || order.payload !== undefined || order.flags.includes("-keep-files")) continue;
       for (const file of isAboutIt(host) ? SECRETS : []) {
         const [sent, earlier] = [
