@@ -9,6 +9,7 @@ import type { RunRequest } from "../model/run_request.ts";
 import { isAlone } from "../../peers/roster.ts";
 import { versionIn } from "../../retained/entry.ts";
 import { begunRuns, type RecordedRun } from "../records/record.ts";
+import type { HostSecrets } from "../secrets/calls.ts";
 import { differingSecrets, keyIn } from "../secrets/choice.ts";
 import type { HostChoice } from "../secrets/host_choice.ts";
 import type { Host } from "./host.ts";
@@ -150,7 +151,12 @@ function isSafeToTake(choice: HostChoice, last: RecordedRun, sends: readonly Sen
         sends.some((send) => send.kind === "rotation" && send.file === file && send.key === key);
     }
     const users = hosts.flatMap(({ runs }) => runs.slice(-1)).filter((run) => keyIn(run, file) === key);
-    const isWorking = users.length > 0 && users.every(({ isOk }) => isOk);
+    // No other host uses this host's own certificate, but others may have returned to theirs.
+    const hasReturned = ({ runs }: HostSecrets) =>
+      runs.at(-1)?.isOk && keyIn(runs.at(-1), file) !== present.key &&
+      runs.some((run) => keyIn(run, file) === present.key);
+    const isWorking = (users.some(({ isOk }) => isOk) || hosts.some(hasReturned)) &&
+      users.every((run) => run.isOk || run.version !== version);
     return present.undone.length > 0 && (hasWorked || present.kind !== "release") && isWorking;
   });
 }
