@@ -75,9 +75,11 @@ function unlistedSends(secrets: Secrets, { file, to }: Draft, hasUnlisted: boole
   const since = sends.findLastIndex((send) => isForAll(send.to) || filterOf(send.to) === filterOf(to));
   const newest = new Map(sends.slice(Math.max(0, since)).map((send) => [filterOf(send.to), send]));
   const listed = new Set(hosts.flatMap(({ name, groups }) => [shortHash(name), ...groups]));
-  return [...newest.values()].filter(({ to: other }) => {
+  return [...newest.values()].filter(({ to: other, stamp }) => {
     if (isForAll(other)) return hasUnlisted && isForAll(to);
     if (isByName(other)) return !hashesIn(other).every((hash) => listed.has(hash));
+    // If its handlers changed the tag, a send by name has taken its place.
+    if (sends.some((send) => send.stamp === stamp && isByName(send.to))) return false;
     const isApart = Object.entries(other.tags!).some(([tag, value]) => (to.tags?.[tag] ?? value) !== value);
     return !isApart && !listed.has(filterOf(other));
   });

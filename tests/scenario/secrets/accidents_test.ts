@@ -279,3 +279,20 @@ Deno.test("a rollback of a secret names the hosts that have to keep it, and exit
   site.world.host("lb").largeFiles.inputs.set(".env", new TextEncoder().encode("V='S1'\n"));
   await play(site, "paste", "p1=v1[a1+P1] s1=v1[a1+S1] exit 0");
 });
+
+Deno.test("a returning host follows a rollback to a secret that only it uses", async () => {
+  const merged = "hosts p1 s1; v1 R app=a1 env=P1; v1 env=S1 @S; v1 env=E2 ALL";
+  await playTo(`${merged}; down s1; rb; up s1`, "p1=v1[a1+P1] s1=v1[a1+S1] exit 0");
+});
+
+Deno.test("a returning host follows a rollback, although a canary has failed with the restored secret", async () => {
+  const undone = "hosts p1 p2 p3; v1 R app=a1 env=E1; v1 env=E2 @P; down p2; rb @P";
+  match((await Site.play(`${undone}; v2 app=a2bad @p3; up p2`)).state, / p2=v1\[a1\+E1] /);
+});
+
+Deno.test("a tag that handlers have changed is not taken for a group that is down", async () => {
+  const site = await retaggedSite("");
+  await site.step("v3 DRY app=a3 env=E3");
+  await site.step("serf rollout -tag=version=v2 -file=app -file=.env shop v3");
+  await play(site, "v4 app=a4 env=E4", "p1=v4[a4+E4] p2=v4[a4+E4] exit 0");
+});
