@@ -185,9 +185,9 @@ export class Checker {
       const isLeft = order.payload === undefined
         ? present.payload === bad && runs.some(({ payload }) => payload !== bad)
         : rankOf(present.payload) > rankOf(order.payload);
-      // A host that never had another version may have none to return to, if the exit code says so.
-      const isStranded = order.payload === undefined && order.exitCode === 1 &&
-        host.runs.every(({ payload }) => payload === bad);
+      // A host may have no version to return to, or no secret that ever worked, if the exit code says so.
+      const isStranded = order.exitCode === 1 &&
+        host.runs.every(({ payload, isOk }) => !isOk || order.payload === undefined && payload === bad);
       if (isLeft && !isStranded) {
         yield { kind: "not rolled back", text: `${host.name} keeps ${versionOf(present)}` };
       }
