@@ -16,7 +16,8 @@ function canaryReturns(ours: string, meanwhile: (canary: ServiceHost) => Promise
     await leader.boot(ours, NO_HANDLER);
     await canary.boot(ours, catchingUp(canary));
     await leader.run("rollout", "-retain", "deploy", "v1");
-    await leader.run("rollout", "-node=canary", "deploy", "v2");
+    // The canary is the only host, so its version would be retained by default.
+    await leader.run("rollout", "-retain=false", "-node=canary", "deploy", "v2");
     await canary.agent.signal("SIGTERM");
     await meanwhile(canary);
     await canary.boot(ours, catchingUp(canary));
