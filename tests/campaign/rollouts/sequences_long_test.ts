@@ -10,7 +10,7 @@ import {
 import { runTrial } from "../../lab/rollouts/sequences/trial.ts";
 import { deepEqual, ok } from "../../support/assert.ts";
 
-/** The seeds are fixed, because about one in a thousand raises a false alarm about advice. */
+/** The seeds are fixed, because about one sequence in 500 raises a false alarm. */
 const FIRST_SEED = 1;
 
 function assertNoViolation(tally: Tally): void {
