@@ -24,7 +24,7 @@ import { Fleet } from "../fleet/fleet.ts";
 import { askHistory, payloadOf } from "../fleet/histories.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { RollbackAdvice } from "./rollback_advice.ts";
-import { changedSecrets, stuckHosts } from "./rollback_secrets.ts";
+import { rollbackChoices, unrestoredText } from "./rollback_secrets.ts";
 import { fleetStateOf } from "./rollback_facts.ts";
 
 /**
@@ -49,8 +49,10 @@ export async function planRollback(
   if (!undoesRotation) {
     checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
   }
-  const known = await fleet.inquiry?.secrets(settings.secrets);
-  const secrets = changedSecrets(facts, known, routes);
+  const choices = rollbackChoices(facts, await fleet.inquiry?.secrets(settings.secrets), routes);
+  const secrets = new Map(
+    choices.flatMap(({ member, changed }) => changed.length > 0 ? [[member, changed]] : []),
+  );
   // A host whose version stays reruns it only to give up a secret that this rollback undoes, or if it failed to.
   const rerun = [...settings.secrets ? routes.staying : []].filter(([name, { version }]) => {
     const last = lastRunOf(history.hosts.get(name)!);
@@ -58,8 +60,8 @@ export async function planRollback(
       (secrets.has(name) || last?.intent === "rollback" && last.state !== "ok");
   });
   const destinations = new Map([...routes.destinations, ...rerun]);
-  const stuck = stuckHosts(facts, known, settings);
-  if (stuck && undoesRotation && destinations.size === 0) throw new Error(stuck.text);
+  const unrestored = unrestoredText(choices, settings);
+  if (unrestored && undoesRotation && destinations.size === 0) throw new Error(unrestored);
   const { retains, offered, warning } = retention;
   const targets = [...history.hosts.keys()];
   const isAtWork = (name: string) =>
@@ -95,11 +97,10 @@ export async function planRollback(
     current: staying,
     outside: [...staying.filter((name) => state.current.has(name)), ...fleet.members.outside],
     ...routes.forgotten.length > 0 && { forgotten: routes.forgotten },
-    ...stuck && undoesRotation && { withoutSecret: stuck.members },
     warnings: [
       ...plan.warnings,
       ...rollbackWarnings(history, mark, routes),
-      ...[stuck?.text, warning].filter((text) => text !== undefined),
+      ...[unrestored, warning].filter((text) => text !== undefined),
     ],
     wayBack,
   };

@@ -14,49 +14,42 @@ import { sendingCommand, UNLISTED_ADVICE } from "../model/secret_text.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import { quoted } from "../rollback/history.ts";
 import type { Routes } from "../rollback/routes.ts";
-import { differingSecrets, lastSuccess, type Secrets } from "../secrets/choice.ts";
+import { type Choice, differingSecrets, lastSuccess, type Secrets } from "../secrets/choice.ts";
 import { changedFiles } from "./changed_files.ts";
 import type { RollbackFacts } from "./rollback_facts.ts";
 
-/** For each selected host, the secrets that differ from those of its last run. Hosts without any are omitted. */
-export function changedSecrets(
+/** `changed` has the secrets that differ from those of the host's last run. */
+type RollbackChoice = Choice & { readonly member: string; readonly changed: readonly string[] };
+
+/** The secrets that the rollback gives each selected host. */
+export function rollbackChoices(
   { fleet, history }: RollbackFacts,
   secrets: Secrets | undefined,
   { destinations }: Routes,
-): Map<string, string[]> {
-  return new Map(
-    history.hosts.keys().flatMap((member) => {
-      const host = secrets?.hosts.get(member);
-      if (host === undefined) return [];
-      const signed = fleet.facts.get(member)!.needsSignature &&
-        (destinations.get(member) ?? host.runs.at(-1))?.files;
-      const files = secrets!.outdatedOn(host, secrets!.chooseForRollback(host, [], signed || undefined));
-      return files.length === 0 ? [] : [[member, files] as const];
-    }),
-  );
+): RollbackChoice[] {
+  return [...history.hosts.keys()].flatMap((member) => {
+    const host = secrets?.hosts.get(member);
+    if (host === undefined) return [];
+    const signed = fleet.facts.get(member)!.needsSignature &&
+      (destinations.get(member) ?? host.runs.at(-1))?.files;
+    const choice = secrets!.chooseForRollback(host, [], signed || undefined);
+    return { ...choice, member, changed: secrets!.outdatedOn(host, choice) };
+  });
 }
 
-/** The selected hosts that use a send which the rollback undoes, but can't get the copy from before it. */
-export function stuckHosts(
-  { history }: RollbackFacts,
-  secrets: Secrets | undefined,
-  settings: Settings,
-): { readonly members: readonly string[]; readonly text: string } | undefined {
+/** Describes the selected hosts that use a send which the rollback undoes, but can't get the copy from before it. */
+export function unrestoredText(choices: readonly RollbackChoice[], settings: Settings): string | undefined {
   const undone = new Set(settings.secrets?.sends.map(({ id }) => id));
-  const uses = [...history.hosts.keys()].flatMap((member) => {
-    const host = secrets?.hosts.get(member);
-    const { isLastResort, secrets: kept = [] } = host ? secrets!.chooseForRollback(host) : {};
-    return kept.filter(({ send }) => isLastResort && undone.has(send)).map(({ file }) => ({ member, file }));
-  });
+  const uses = choices.filter(({ isLastResort }) => isLastResort).flatMap(({ member, secrets }) =>
+    secrets.filter(({ send }) => undone.has(send)).map(({ file }) => ({ member, file }))
+  );
   if (uses.length === 0) return undefined;
   const members = [...new Set(uses.map(({ member }) => member))];
   const files = [...new Set(uses.map(({ file }) => file))];
-  const text =
-    `${listNames(files)} cannot be restored on ${
-      listNames(members)
-    }, because no live host has the earlier copy. ` +
-    `To send it again, run \`${sendingCommand(settings.name, versionIn(settings), files, members)}\``;
-  return { members, text };
+  const [what, where] = [listNames(files), listNames(members)];
+  const command = sendingCommand(settings.name, versionIn(settings), files, members);
+  return `${what} cannot be restored on ${where}, because no live host is using the earlier copy. ` +
+    `Also roll back a host that had it, or send it again with \`${command}\``;
 }
 
 /** The files that a rollback changes in a version with several, if they may be secrets which no handler lists. */

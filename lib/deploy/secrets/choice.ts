@@ -126,7 +126,10 @@ export class Secrets {
       const send = this.sendOf(host, file);
       const use = { file, key: send?.key ?? DROPPED, send: send?.id ?? "", holder: "" };
       const source = use.key === DROPPED ? {} : this.#sourceOf(host, use);
-      const isMissing = send === undefined && (this.#needed().has(file) || expected.includes(file)) &&
+      // A rollback of the first copy leaves its hosts without one.
+      const isNeeded = () =>
+        this.#needed().has(file) && this.sends.some((each) => each.file === file && !isUndone(each, host));
+      const isMissing = send === undefined && (isNeeded() || expected.includes(file)) &&
         !host.runs.some((run) => run.isOk && keyIn(run, file) === DROPPED);
       if (source === undefined || isMissing) awaited.push(file);
       else secrets.push({ ...use, ...source });

@@ -265,7 +265,7 @@ Deno.test("a returning host takes no secret that came with another version, even
 });
 
 const REBUILT = "hosts p1 s1; v1 R app=a1 env=P1; v1 env=S1 @S; v1 env=E2 ALL; lose s1";
-const NOT_RESTORED = /\.env cannot be restored on s1, because no live host has the earlier copy/;
+const NOT_RESTORED = /\.env cannot be restored on s1, because no live host is using the earlier copy/;
 
 Deno.test("a rollback of a secret that no selected host can undo is refused, and changes nothing", async () => {
   const site = await playTo(`${REBUILT}; rb @S`, "p1=v1[a1+E2] s1=v1[a1+E2] exit 1");
@@ -273,8 +273,8 @@ Deno.test("a rollback of a secret that no selected host can undo is refused, and
   await play(site, "v2 app=a2", "p1=v2[a2+E2] s1=v2[a2+E2] exit 0");
 });
 
-Deno.test("a rollback of a secret names the hosts that have to keep it, and exits with 2", async () => {
-  const site = await playTo(`${REBUILT}; rb`, "p1=v1[a1+P1] s1=v1[a1+E2] exit 2");
+Deno.test("a rollback of a secret names the hosts that have to keep it, and says how to restore theirs", async () => {
+  const site = await playTo(`${REBUILT}; rb`, "p1=v1[a1+P1] s1=v1[a1+E2] exit 0");
   match(site.last.output, NOT_RESTORED);
   site.world.host("lb").largeFiles.inputs.set(".env", new TextEncoder().encode("V='S1'\n"));
   await play(site, "paste", "p1=v1[a1+P1] s1=v1[a1+S1] exit 0");
@@ -295,4 +295,23 @@ Deno.test("a tag that handlers have changed is not taken for a group that is dow
   await site.step("v3 DRY app=a3 env=E3");
   await site.step("serf rollout -tag=version=v2 -file=app -file=.env shop v3");
   await play(site, "v4 app=a4 env=E4", "p1=v4[a4+E4] p2=v4[a4+E4] exit 0");
+});
+
+Deno.test("a rollback of the first secret also takes it from a host that never ran without one", async () => {
+  for (const change of ["v1 env=E1", "v2 app=a2 env=E1"]) {
+    await playTo(`hosts p1; v1 R app=a1; ${change}; up p2; rb @shop`, "p1=v1[a1] p2=v1[a1] exit 0");
+  }
+});
+
+Deno.test("a new host still waits for its own secret after a send to all hosts was rolled back", async () => {
+  await playTo("hosts p1; v1 R app=a1 env=P1 @p1; v1 env=E2; rb; up p2", "p1=v1[a1+P1] p2=none exit 0");
+});
+
+Deno.test("a host that returns to its own signed secret gets no warning about the one that it missed", async () => {
+  const signed = (env: string) => `v1 app=a1 env=${env} sig=a1+${env}`;
+  const steps = `hosts p1 p2; handler signed; ${signed("E1")}; down p2; ${signed("E2")}; up p2; ${
+    signed("E3")
+  }`;
+  const site = await playTo(`${steps}; rb @p2`, "p1=v1[a1+E3] p2=v1[a1+E1] exit 0");
+  ok(!site.last.output.includes("cannot be restored"), site.last.output);
 });
