@@ -18,7 +18,7 @@ import { type Choice, differingSecrets, lastSuccess, type Secrets } from "../sec
 import { changedFiles } from "./changed_files.ts";
 import type { RollbackFacts } from "./rollback_facts.ts";
 
-/** `changed` has the secrets that differ from those of the host's last run. */
+/** `changed` names the secrets that the rollback would change, compared with the host's last run. */
 type RollbackChoice = Choice & { readonly member: string; readonly changed: readonly string[] };
 
 /** The secrets that the rollback gives each selected host. */
