@@ -1,0 +1,25 @@
+/** A secret that a rollback has kept is not taken back along with a later rollout of its version. */
+import { equal, ok } from "../../support/assert.ts";
+import { endOf, playTo } from "./ends.ts";
+
+const START = "hosts p1 s1; v1 R app=a1 env=E1";
+
+// deno-fmt-ignore
+const CASES = [
+  ["a named rollback kept it", "v2 app=a2 env=E2; rb v1; v2 app=a2", "p1=v1[a1+E2] s1=v1[a1+E2]"],
+  ["-keep-files kept it", "v2 app=a2 env=E2; rb K; v2 app=a2", "p1=v1[a1+E2] s1=v1[a1+E2]"],
+  ["the repeat named it again", "v2 app=a2 env=E2; rb v1; v2 app=a2 env=E2", "p1=v1[a1+E2] s1=v1[a1+E2]"],
+  ["the repeat brought another one", "v2 app=a2 env=E2; rb v1; v2 app=a2 env=E3", "p1=v1[a1+E2] s1=v1[a1+E2]"],
+  ["each group kept it in turn", "v2 app=a2 env=E2; rb v1 @P; rb v1 @S; v2 app=a2", "p1=v1[a1+E2] s1=v1[a1+E2]"],
+  ["one group kept its own", "v2 app=a2 env=P2 @P; v2 app=a2 env=S2 @S; rb v1 @S; v2 app=a2 @S", "p1=v1[a1+E1] s1=v1[a1+S2]"],
+  ["only some of its hosts kept it", "v2 app=a2 env=E2; rb v1 @s1; v2 app=a2 @s1", "p1=v1[a1+E1] s1=v1[a1+E1]"],
+];
+
+for (const [situation, steps, end] of CASES) {
+  Deno.test(`a plain rollback of a repeated version chooses the right secret if ${situation}`, async () => {
+    const site = await playTo(`${START}; ${steps}; rb`, `${end} exit 0`);
+    ok(!site.last.output.includes("cannot be restored"), site.last.output);
+    await site.step("v3 app=a3");
+    equal(endOf(site), `${end.replaceAll("v1[a1", "v3[a3")} exit 0`);
+  });
+}
