@@ -28,7 +28,6 @@ import {
   releaseOf,
   releasesOf,
 } from "./history.ts";
-
 import { hasEndedWell, hasNotBegun, reasonsToAvoid } from "./outcomes.ts";
 import type { Routes } from "./routes.ts";
 import { knownVersions } from "./named_version.ts";
@@ -84,19 +83,26 @@ export function earlierVersions(history: DeploymentHistory): VersionIdentity[] {
 export function isKnownToWork(history: DeploymentHistory, routes: Routes): boolean {
   const hosts = Array.from(routes.destinations.keys(), (member) => history.hosts.get(member)!);
   return isProven(history, routes) && !failsEverywhere(history, routes.main) &&
-    !hosts.some((host) => host.isCurrent && onlyFailedInRollbacks(host, routes.main));
+    !hosts.some((host) => host.isCurrent && areFailedRollbacks(attemptsAt(routes.main, host)));
 }
 
-function onlyFailedInRollbacks({ runs }: MemberHistory, version: VersionIdentity): boolean {
-  const tries = runs.filter((run) => isCompatible(identityOf(run), version));
-  return tries.length > 0 && tries.every(({ intent, state }) => intent === "rollback" && state === "failed");
-}
-
-/** True if some members have the version now, and it failed on all of them. The version may have stopped working. */
+/**
+ * True if the version has failed on all members that have it now, or if every member's last attempt at it was a rollback
+ * that failed. The version may have stopped working.
+ */
 function failsEverywhere(history: DeploymentHistory, version: VersionIdentity): boolean {
   const lastRuns = everyoneIn(history).flatMap((member) => lastRunOf(member) ?? []);
   const runs = lastRuns.filter((run) => isCompatible(identityOf(run), version));
-  return runs.length > 0 && runs.every(({ state }) => state === "failed");
+  return runs.length > 0 && runs.every(({ state }) => state === "failed") ||
+    areFailedRollbacks(everyoneIn(history).flatMap((member) => attemptsAt(version, member).slice(-1)));
+}
+
+function attemptsAt(version: VersionIdentity, { runs }: MemberHistory): PastRun[] {
+  return runs.filter((run) => isCompatible(identityOf(run), version));
+}
+
+function areFailedRollbacks(runs: readonly PastRun[]): boolean {
+  return runs.length > 0 && runs.every(({ intent, state }) => intent === "rollback" && state === "failed");
 }
 
 /**
