@@ -188,6 +188,7 @@ jobs:
           (cd "$RUNNER_TEMP" && sudo apt-get update -qq && apt-get download serf && dpkg-deb --extract serf_*.deb hashicorp)
           export HASHICORP_SERF="$RUNNER_TEMP/hashicorp/usr/bin/serf"
           SERF_BINARY="$PWD/dist/static/$TARGET/serf" deno task test:binary
+          SERF_BINARY="$PWD/dist/static/$TARGET/serf" deno task test:ui
       - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}-static
