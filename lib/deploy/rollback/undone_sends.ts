@@ -3,9 +3,9 @@ import type { RollbackMark } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
 import { isByName, isForAll, mergeSends, type Selector, selectorKey, type Send } from "../model/sends.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
-import { isUndone, type Recipient, type Secrets, selects } from "../secrets/choice.ts";
+import { isUndone, type Secrets, selects } from "../secrets/choice.ts";
 import { concerning, type DeploymentHistory, undoneBy } from "./history.ts";
-import { type KnownOutcome, outcomesOf } from "./outcomes.ts";
+import { outcomesOf } from "./outcomes.ts";
 
 /**
  * If the last change on the selected hosts was only a secret: its sends, and those that sent the same content just
@@ -37,14 +37,7 @@ export function sendsOfReleases(history: DeploymentHistory, secrets: Secrets, ma
   const own = sends.filter(({ requested, isMigrated }) =>
     isMigrated ? requested >= stamps[0]! : stamps.includes(requested)
   );
-  // If a version was rolled out again after such a rollback, its hosts had the kept secret before the repeat.
-  const [keeping, hosts] = [keepingRollbacks(history), selectedIn(history, secrets)];
-  const wasKept = ({ to, requested }: Send) => {
-    const later = keeping.filter(({ revision }) => revision.stamp > requested);
-    return later.length > 0 &&
-      hosts.every((host) => !selects(to, host) || later.some(({ hasSelected }) => hasSelected(host.name)));
-  };
-  return withEchoes(own.filter((send) => !wasKept(send)), sends);
+  return withEchoes(own, sends);
 }
 
 /** For a rollback to an ID: every send since that build last worked on the selected hosts, or else on any. */
@@ -77,25 +70,20 @@ function withEchoes(own: readonly Send[], all: readonly Send[]): Send[] {
   return [...own, ...all.filter((send) => send.stamp > last && contents.has(contentOf([send])))];
 }
 
-/** The rollbacks on these hosts that named a version or kept the secrets. */
-function keepingRollbacks(history: DeploymentHistory): KnownOutcome[] {
-  return outcomesOf(history).filter((each) =>
-    isRollbackOutcome(each) && (each.mark.to || each.keepsSecrets) &&
-    history.hosts.keys().some(each.hasSelected)
-  );
-}
-
+/** The stamp of the last rollback on these hosts that named a version or kept the secrets. */
 function lastKeepingStamp(history: DeploymentHistory): number {
-  return Math.max(0, ...keepingRollbacks(history).map(({ revision }) => revision.stamp));
+  return outcomesOf(history)
+    .filter((each) =>
+      isRollbackOutcome(each) && (each.mark.to || each.keepsSecrets) &&
+      history.hosts.keys().some(each.hasSelected)
+    )
+    .reduce((last, { revision }) => Math.max(last, revision.stamp), 0);
 }
 
-function selectedIn({ selected }: DeploymentHistory, { hosts }: Secrets): Recipient[] {
-  return [...hosts.values()].filter(({ name }) => selected?.has(name) ?? true);
-}
-
-function sentToSelected(history: DeploymentHistory, secrets: Secrets): Send[] {
-  if (history.selected === undefined) return [...secrets.sends];
-  const sent = new Set(selectedIn(history, secrets).flatMap((host) => secrets.sentTo(host)));
+function sentToSelected({ selected }: DeploymentHistory, secrets: Secrets): Send[] {
+  if (selected === undefined) return [...secrets.sends];
+  const hosts = [...selected].flatMap((member) => secrets.hosts.get(member) ?? []);
+  const sent = new Set(hosts.flatMap((host) => secrets.sentTo(host)));
   // A send by name may stand in for one to a tag that its handler has changed. The rollback restores that tag.
   const twinOf = ({ file, key, rank, stamp }: Send) => `${file}/${key}/${rank}/${stamp}`;
   const twins = new Set(

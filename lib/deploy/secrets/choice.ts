@@ -118,17 +118,18 @@ export class Secrets {
    * A host waits if no live host uses its copy, or if it has none and has never worked without one, although other
    * hosts were sent one.
    * @param expected the secrets that the version came with, in a set from before they were secrets.
+   * @param isRollback a rollback of the first copy leaves its hosts without one, even if they never worked that way.
    */
-  choose(host: Recipient, expected: readonly string[] = []): Choice {
+  choose(host: Recipient, expected: readonly string[] = [], isRollback = false): Choice {
     const secrets: ChosenSecret[] = [];
     const awaited: string[] = [];
     for (const file of new Set([...this.files(), ...expected])) {
       const send = this.sendOf(host, file);
       const use = { file, key: send?.key ?? DROPPED, send: send?.id ?? "", holder: "" };
       const source = use.key === DROPPED ? {} : this.#sourceOf(host, use);
-      // A rollback of the first copy leaves its hosts without one.
       const isNeeded = () =>
-        this.#needed().has(file) && this.sends.some((each) => each.file === file && !isUndone(each, host));
+        this.#needed().has(file) &&
+        !(isRollback && this.sends.every((each) => each.file !== file || isUndone(each, host)));
       const isMissing = send === undefined && (isNeeded() || expected.includes(file)) &&
         !host.runs.some((run) => run.isOk && keyIn(run, file) === DROPPED);
       if (source === undefined || isMissing) awaited.push(file);
@@ -142,7 +143,7 @@ export class Secrets {
    * @param signed the ID of the set, if the version is signed. It verifies only with the secrets that it ran with.
    */
   chooseForRollback(host: Recipient, expected: readonly string[] = [], signed?: string): Choice {
-    const choice = this.choose(host, expected);
+    const choice = this.choose(host, expected, true);
     const signedWith = host.runs.findLast(({ isOk, files }) => isOk && files === signed);
     const run = signedWith ?? (choice.awaited.length > 0 ? lastSuccess(host) : undefined);
     const secrets = run?.secrets.map((use) => ({ ...use, ...copyIn(host.copies, use), holder: "" }));
