@@ -4,7 +4,7 @@
  */
 import { Timer } from "../../base/timer_heap.ts";
 import { REPEATED_MAX } from "../file_sets/set_search.ts";
-import { byRank, type Send } from "../model/sends.ts";
+import { byRank, DROPPED, type SecretRun, type Send } from "../model/sends.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { isAlone } from "../../peers/roster.ts";
 import { versionIn } from "../../retained/entry.ts";
@@ -128,35 +128,42 @@ export class MissedSecrets {
   }
 }
 
-/**
- * A copy that came or went with a version may not suit this host's, unless the two have worked together. An older copy
- * is due only after a rollback that has worked on other hosts. Without one, the host has merely lost a tag.
- */
+/** A copy that came or went with a version may not suit this host's, unless the two have worked together. */
 function isSafeToTake(choice: HostChoice, last: RecordedRun, sends: readonly Send[]): boolean {
   const { secrets = [], payload = "", files } = last;
-  const { hosts } = choice.inquiry;
   const { version } = versionIn({ payload });
   return differingSecrets({ secrets }, choice).every((file) => {
     const key = keyIn(choice, file);
-    const [present, chosen] = [secrets, choice.secrets].map((uses) =>
-      sends.find(({ id }) => id === uses.find((use) => use.file === file)?.send)
-    );
+    const [present, chosen] = [{ secrets }, choice].map((run) => sendIn(run, file, sends));
     // Before 3.0.0, a secret was a part of the set, so the same build had another ID.
-    const hasWorked = hosts.flatMap(({ runs }) => runs).some((run) =>
+    const hasWorked = choice.inquiry.hosts.flatMap(({ runs }) => runs).some((run) =>
       run.isOk && run.version === version && keyIn(run, file) === key &&
       (run.files === (files?.id ?? "") || chosen?.isMigrated)
     );
-    if (present === undefined || chosen && byRank(chosen, present) > 0) {
-      return hasWorked ||
-        sends.some((send) => send.kind === "rotation" && send.file === file && send.key === key);
-    }
-    const users = hosts.flatMap(({ runs }) => runs.slice(-1)).filter((run) => keyIn(run, file) === key);
-    // No other host uses this host's own certificate, but others may have returned to theirs.
-    const hasReturned = ({ runs }: HostSecrets) =>
-      runs.at(-1)?.isOk && keyIn(runs.at(-1), file) !== present.key &&
-      runs.some((run) => keyIn(run, file) === present.key);
-    const isWorking = (users.some(({ isOk }) => isOk) || hosts.some(hasReturned)) &&
-      users.every((run) => run.isOk || run.version !== version);
-    return present.undone.length > 0 && (hasWorked || present.kind !== "release") && isWorking;
+    return present === undefined || chosen && byRank(chosen, present) > 0
+      ? hasWorked || sends.some((send) => send.kind === "rotation" && send.file === file && send.key === key)
+      : (hasWorked || present.kind !== "release") && wasRolledBack(present, choice, version, sends);
   });
+}
+
+/** An older copy is due only after a rollback that has worked on other hosts. Otherwise, the host has merely lost a tag. */
+function wasRolledBack(present: Send, choice: HostChoice, version: string, sends: readonly Send[]): boolean {
+  const { file, key, undone } = present;
+  const { hosts } = choice.inquiry;
+  const users = hosts.flatMap(({ runs }) => runs.slice(-1))
+    .filter((run) => keyIn(run, file) === keyIn(choice, file));
+  // No other host uses this host's own certificate, but others may have returned to theirs.
+  const hasReturned = ({ runs }: HostSecrets) => {
+    const run = runs.at(-1);
+    if (!run?.isOk || !runs.some((each) => keyIn(each, file) === key)) return false;
+    const send = sendIn(run, file, sends);
+    return send ? send.key !== key && byRank(send, present) < 0 : keyIn(run, file) === DROPPED;
+  };
+  return undone.length > 0 && (users.some(({ isOk }) => isOk) || hosts.some(hasReturned)) &&
+    users.every((run) => run.isOk || run.version !== version);
+}
+
+function sendIn(run: Pick<SecretRun, "secrets">, file: string, sends: readonly Send[]): Send | undefined {
+  const use = run.secrets.find((each) => each.file === file);
+  return sends.find(({ id }) => id === use?.send);
 }
