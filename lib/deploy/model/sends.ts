@@ -102,6 +102,11 @@ export function selectorKey({ nodes, hashed, tags }: Selector): string {
   return JSON.stringify([nodes, hashed, tags]);
 }
 
+/** If a rollout's handlers change the tag that it selected, it adds a send by name. The two sends have the same key. */
+export function twinKey({ file, key, rank, stamp }: Send): string {
+  return `${file}/${key}/${rank}/${stamp}`;
+}
+
 export function isForAll({ nodes, hashed, tags }: Selector): boolean {
   return (nodes ?? hashed ?? tags) === undefined;
 }

@@ -13,6 +13,7 @@ import {
   selectorKey,
   type Send,
   shortHash,
+  twinKey,
   withId,
 } from "../model/sends.ts";
 import { keyIn, lastSuccess, type Recipient, Secrets, selects } from "./choice.ts";
@@ -75,13 +76,13 @@ function unlistedSends(secrets: Secrets, { file, to }: Draft, hasUnlisted: boole
   const since = sends.findLastIndex((send) => isForAll(send.to) || filterOf(send.to) === filterOf(to));
   const newest = new Map(sends.slice(Math.max(0, since)).map((send) => [filterOf(send.to), send]));
   const listed = new Set(hosts.flatMap(({ name, groups }) => [shortHash(name), ...groups]));
-  return [...newest.values()].filter(({ to: other, stamp }) => {
+  const twins = new Set(sends.filter((send) => isByName(send.to)).map(twinKey));
+  return [...newest.values()].filter((send) => {
+    const other = send.to;
     if (isForAll(other)) return hasUnlisted && isForAll(to);
     if (isByName(other)) return !hashesIn(other).every((hash) => listed.has(hash));
-    // If its handlers changed the tag, a send by name has taken its place.
-    if (sends.some((send) => send.stamp === stamp && isByName(send.to))) return false;
     const isApart = Object.entries(other.tags!).some(([tag, value]) => (to.tags?.[tag] ?? value) !== value);
-    return !isApart && !listed.has(filterOf(other));
+    return !isApart && !twins.has(twinKey(send)) && !listed.has(filterOf(other));
   });
 }
 

@@ -315,3 +315,19 @@ Deno.test("a host that returns to its own signed secret gets no warning about th
   const site = await playTo(`${steps}; rb @p2`, "p1=v1[a1+E3] p2=v1[a1+E1] exit 0");
   ok(!site.last.output.includes("cannot be restored"), site.last.output);
 });
+
+Deno.test("a new or rebuilt host waits if the first secret was rolled back for it, but not for others", async () => {
+  const start = "hosts p1 s1; v1 R app=a1; v2 app=a2 env=E1";
+  await playTo(`${start}; rb @S; up s2`, "p1=v2[a2+E1] s1=v1[a1] s2=none exit 0");
+  await playTo(`${start}; rb @s1; lose s1; v3 app=a3`, "p1=v3[a3+E1] s1=none exit 2");
+});
+
+Deno.test("a returning host doesn't take another host's newer secret for a successful rollback", async () => {
+  const failed = "hosts s1 p1; v1 R app=a1 env=E1; v1 env=E2; down p1; rb fail=s1";
+  await playTo(`${failed}; v1 env=E3 @s1; up p1`, "p1=v1[a1+E2] s1=v1[a1+E3] exit 0");
+});
+
+Deno.test("a group that the leader doesn't list is protected after an edit that it shared with a named host", async () => {
+  const edited = "hosts p1 s1; v1 R app=a1; v1 env=E1 @P; v1 env=E1 @s1; appenv p1 E2";
+  await playTo(`${edited}; v1 env=E5 @s1; down p1; prune p1; v1 env=E6`, "s1=v1[a1+E5] refused A");
+});
