@@ -124,7 +124,7 @@ export function movesBystander(history: DeploymentHistory, { destinations }: Rou
   if (last === undefined) return false;
   const others = [...destinations.keys()].flatMap((member) => {
     const run = lastRunOf(history.hosts.get(member)!);
-    const isOther = run !== undefined && isGoodRun(run) && !isCompatible(identityOf(run), identityOf(last));
+    const isOther = run?.state === "ok" && !isCompatible(identityOf(run), identityOf(last));
     return isOther ? [[member, identityOf(run)] as const] : [];
   });
   return groupByVersion(others).some(({ members, ...version }) => {

@@ -130,7 +130,8 @@ function* passesOver(act: Act, _order: Order, past: Past): Findings {
     // A rollback has named it again, and it has failed on every host that tried.
     const hasFailedAgain = (text: string) => {
       const last = past.acts.findLast(({ runs }) => runs.some((run) => run.version.text === text))!;
-      return last.step.kind === "rollback" && last.runs.every(({ hasSucceeded }) => !hasSucceeded);
+      return last.step.kind === "rollback" &&
+        !last.runs.some((run) => run.version.text === text && run.hasSucceeded);
     };
     const isOut = (text: string) =>
       hasFailedAgain(text) || text === past.lastChange(act.selected)?.version.text ||
