@@ -18,6 +18,7 @@ import {
   identityKey,
   identityOf,
   isCompatible,
+  isSameIdentity,
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import {
@@ -162,8 +163,9 @@ export function fallbacksOf(history: DeploymentHistory, mark: RollbackMark): Ver
 function markHosts(history: DeploymentHistory, mark: RollbackMark): MarkedHost[] {
   const releases = releasesOf(history);
   const isLeftOver = leftOverTest(history, mark);
+  const last = undoneBy(history, mark).at(-1);
   return Array.from(history.hosts, ([member, host]) => {
-    const marked = markedRuns(host.runs, mark);
+    const marked = withReruns(markedRuns(host.runs, mark), host.runs, last);
     const leaving = new Set([
       ...marked,
       ...host.runs.filter((run) => run.isTakenBack && !isLeftOver(member, run)),
@@ -237,6 +239,21 @@ function markedRuns(runs: readonly PastRun[], mark: RollbackMark): Set<PastRun> 
       run.revision === undefined ? index > other && isNamed(run) : isMarkedBy(mark, run)
     ),
   );
+}
+
+/** The rollback of a secret reruns a host's version. On a canary, that run is undone along with the promotion. */
+function withReruns(
+  marked: ReadonlySet<PastRun>,
+  runs: readonly PastRun[],
+  last: KnownRelease | undefined,
+): Set<PastRun> {
+  const all = new Set(marked);
+  for (const [index, run] of runs.entries()) {
+    const before = runs[index - 1];
+    const isRerun = before && all.has(before) && isSameIdentity(identityOf(before), identityOf(run));
+    if (isRerun && last && run.revision && isNewer(last.revision, run.revision)) all.add(run);
+  }
+  return all;
 }
 
 /** A host that never had a successful run gets the same version as the other hosts, if they all agree. */

@@ -1,7 +1,15 @@
 /** Chooses the sends that a rollback undoes. See the table in files.md. */
-import type { RollbackMark } from "../model/release.ts";
+import { isMarkedBy, type PastRun, type RollbackMark } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
-import { isByName, isForAll, mergeSends, type Selector, selectorKey, type Send } from "../model/sends.ts";
+import {
+  isByName,
+  isForAll,
+  mergeSends,
+  type Selector,
+  selectorKey,
+  type Send,
+  twinKey,
+} from "../model/sends.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import { isUndone, type Secrets, selects } from "../secrets/choice.ts";
 import { concerning, type DeploymentHistory, undoneBy } from "./history.ts";
@@ -37,7 +45,28 @@ export function sendsOfReleases(history: DeploymentHistory, secrets: Secrets, ma
   const own = sends.filter(({ requested, isMigrated }) =>
     isMigrated ? requested >= stamps[0]! : stamps.includes(requested)
   );
-  return withEchoes(own, sends);
+  return withEchoes(own.filter((send) => !wasKept(history, secrets, send, mark, stamps.at(-1)!)), sends);
+}
+
+/**
+ * If a version was rolled out repeatedly, the hosts of an earlier rollout may all have been rolled back already, and
+ * kept its secret. Nothing of that rollout is then left to take back.
+ * @param lastStamp the stamp of the last rollout.
+ */
+function wasKept(
+  { hosts }: DeploymentHistory,
+  secrets: Secrets,
+  { to, requested, undone }: Send,
+  mark: RollbackMark,
+  lastStamp: number,
+): boolean {
+  if (undone.length > 0) return false;
+  const stampOf = ({ revision }: PastRun) => revision?.stamp ?? 0;
+  const reached = [...secrets.hosts.values()].filter((host) => selects(to, host))
+    .map(({ name }) => hosts.get(name)?.runs.filter((run) => stampOf(run) >= requested) ?? [])
+    .filter((runs) => runs.some((run) => isMarkedBy(mark, run) && stampOf(run) < lastStamp));
+  return reached.length > 0 &&
+    reached.every((runs) => runs.some(({ intent }, i) => intent === "rollback" && runs[i - 1]?.isTakenBack));
 }
 
 /** For a rollback to an ID: every send since that build last worked on the selected hosts, or else on any. */
@@ -84,12 +113,11 @@ function sentToSelected({ selected }: DeploymentHistory, secrets: Secrets): Send
   if (selected === undefined) return [...secrets.sends];
   const hosts = [...selected].flatMap((member) => secrets.hosts.get(member) ?? []);
   const sent = new Set(hosts.flatMap((host) => secrets.sentTo(host)));
-  // A send by name may stand in for one to a tag that its handler has changed. The rollback restores that tag.
-  const twinOf = ({ file, key, rank, stamp }: Send) => `${file}/${key}/${rank}/${stamp}`;
+  // The rollback restores a tag that a handler has changed, so it must also undo the send to that tag.
   const twins = new Set(
-    sent.values().filter(({ to, isMigrated }) => isByName(to) && !isMigrated).map(twinOf),
+    sent.values().filter(({ to, isMigrated }) => isByName(to) && !isMigrated).map(twinKey),
   );
-  return secrets.sends.filter((send) => sent.has(send) || send.to.tags && twins.has(twinOf(send)));
+  return secrets.sends.filter((send) => sent.has(send) || send.to.tags && twins.has(twinKey(send)));
 }
 
 function contentOf(sends: readonly Send[]): string {

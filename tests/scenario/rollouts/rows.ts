@@ -171,6 +171,8 @@ a b | v1 R app=1 env=e1; v1 R K env=e2; v2 R K app=2; down a; rb v1 @b; up a | v
 a b | v1 R app=1 env=e1; v1 R A K env=typo fail=b; v2 R K app=2; down a; rb v1; up a | v1(1,e1) v1(1,e1), retained v1
 a b | v1 R app=1 env=e1; down b; v1 R K env=e2; v2 R K app=2; up b; down a; rb v1 @b; up a | v1(1,e2) v1(1,e2), retained v1
 a b | v1 R app=1 env=e1; v2 K @a; v3 R K app=3 fail=b; break v2; rb v2; v4 R K app=5 A fail=b; v5 R K stop=1; v6 R K app=7 fail=b; paste | v1(1,e1) v1(1,e1), retained v1, exit 0
+a b | v1 app=1 env=e1; break v1; down b; v3 K env=e4; up b; v3 K env=e5 S A fail=b; paste | v3(1,e4) v1(1,e4), nothing retained, exit 1
+a b | v1 app=1 env=e1; down b; v3 K env=e5; up b; break v1; rb v1; v3 K S A fail=b; paste | v1(1,e5) v1(1,e5), nothing retained, exit 1
 a b c d | v1 R app=1 env=e1; v2 R K app=2; sick d; full a; rb; paste; paste | v1(1,e1) v1(1,e1) v1(1,e1) v1(1,e1), retained v1
 a b c d | v1 R app=1 env=e1; v2 R K app=2; sick a; full b; rb v1; rb v1; paste | v1(1,e1) v1(1,e1) v1(1,e1) v1(1,e1), retained v1
 a b c | v1 R app=1 env=e1; v2 R K app=2; rb @b,c; full a; rb max=1 | v1(1,e1) v1(1,e1) v1(1,e1), retained v1
