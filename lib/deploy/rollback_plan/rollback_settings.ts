@@ -173,7 +173,8 @@ async function rollbackSettings(
     : sendsOfReleases(history, secrets, mark);
   if (sends.length === 0) return back;
   const to = await inquiry!.selectorFor(settings, members.selected);
-  const undone = sends.map((send) => undoneOn(secrets, send, to));
+  const withFilter = await inquiry!.secrets(undefined, to);
+  const undone = sends.map((send) => undoneOn(withFilter, send, to));
   return { ...back, ...undoesRotation && { undoesRotation }, secrets: { sends: undone, uploaded: [] } };
 }
 

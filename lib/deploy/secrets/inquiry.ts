@@ -95,7 +95,7 @@ export class Inquiry {
 
   /**
    * The known sends and hosts. A member that has not answered may be a host.
-   * @param planned the selector of a send that the caller is about to make.
+   * @param planned a selector that the caller is about to use. Hosts match only the tag filters that are known here.
    */
   async secrets(command?: CommandSecrets, planned: Selector = {}): Promise<Secrets> {
     const sends = this.#log.of(this.#name);
