@@ -154,10 +154,11 @@ function wasRolledBack(present: Send, choice: HostChoice, version: string, sends
     .filter((run) => keyIn(run, file) === keyIn(choice, file));
   // No other host uses this host's own certificate, but others may have returned to theirs.
   const hasReturned = ({ runs }: HostSecrets) => {
-    const run = runs.at(-1);
-    if (!run?.isOk || !runs.some((each) => keyIn(each, file) === key)) return false;
-    const send = sendIn(run, file, sends);
-    return send ? send.key !== key && byRank(send, present) < 0 : keyIn(run, file) === DROPPED;
+    const last = runs.findLastIndex((run) => keyIn(run, file) === key);
+    return last >= 0 && runs.slice(last + 1).some((run) => {
+      const send = sendIn(run, file, sends);
+      return run.isOk && (send ? byRank(send, present) < 0 : keyIn(run, file) === DROPPED);
+    });
   };
   return undone.length > 0 && (users.some(({ isOk }) => isOk) || hosts.some(hasReturned)) &&
     users.every((run) => run.isOk || run.version !== version);

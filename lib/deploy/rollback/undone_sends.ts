@@ -10,7 +10,7 @@ import {
   type Send,
   twinKey,
 } from "../model/sends.ts";
-import type { VersionIdentity } from "../model/version_identity.ts";
+import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { isUndone, type Secrets, selects } from "../secrets/choice.ts";
 import { concerning, type DeploymentHistory, undoneBy } from "./history.ts";
 import { outcomesOf } from "./outcomes.ts";
@@ -65,8 +65,11 @@ function wasKept(
   const reached = [...secrets.hosts.values()].filter((host) => selects(to, host))
     .map(({ name }) => hosts.get(name)?.runs.filter((run) => stampOf(run) >= requested) ?? [])
     .filter((runs) => runs.some((run) => isMarkedBy(mark, run) && stampOf(run) < lastStamp));
-  return reached.length > 0 &&
-    reached.every((runs) => runs.some(({ intent }, i) => intent === "rollback" && runs[i - 1]?.isTakenBack));
+  // A host that was down follows a rollback in a catch-up. An automatic rollback may only rerun the version.
+  const isReturn = (run: PastRun, before: PastRun | undefined) =>
+    before !== undefined && isMarkedBy(mark, before) && !isMarkedBy(mark, run) &&
+    (before.isTakenBack || !isCompatible(identityOf(before), identityOf(run)));
+  return reached.length > 0 && reached.every((runs) => runs.some((run, i) => isReturn(run, runs[i - 1])));
 }
 
 /** For a rollback to an ID: every send since that build last worked on the selected hosts, or else on any. */

@@ -331,3 +331,15 @@ Deno.test("a group that the leader doesn't list is protected after an edit that 
   const edited = "hosts p1 s1; v1 R app=a1; v1 env=E1 @P; v1 env=E1 @s1; appenv p1 E2";
   await playTo(`${edited}; v1 env=E5 @s1; down p1; prune p1; v1 env=E6`, "s1=v1[a1+E5] refused A");
 });
+
+Deno.test("a returning host follows a successful rollback, although the others have a newer secret by now", async () => {
+  const undone = "hosts p1 s1; v1 R app=a1 env=E1; v1 env=E2; down s1; rb";
+  await playTo(`${undone}; v1 env=E3 @P; up s1`, "p1=v1[a1+E3] s1=v1[a1+E1] exit 0");
+});
+
+Deno.test("no host waits for a first secret that was rolled back on all hosts by tag", async () => {
+  const sent = "hosts p1 s1; v1 R app=a1; v2 app=a2 env=E1";
+  for (const steps of ["rb @shop; up p2", "rb @P; rb @S; up p2", "up p2; down p2; rb @P; rb @S; up p2"]) {
+    await playTo(`${sent}; ${steps}; v3 app=a3`, "p1=v3[a3] p2=v3[a3] s1=v3[a3] exit 0");
+  }
+});

@@ -15,6 +15,7 @@ const CASES = [
   ["the named rollback failed before it reached all hosts", "v2 app=a2 env=E2; rb v1 fail=p1; v2 app=a2", "p1=v1[a1+E1] s1=v1[a1+E1]"],
   ["a host joined after the named rollback", "v2 app=a2 env=E2; rb v1; up p2; v2 app=a2", "p1=v1[a1+E2] p2=v1[a1+E2] s1=v1[a1+E2]"],
   ["a host joined after the repeat", "v2 app=a2 env=E2; rb v1; v2 app=a2; up p2", "p1=v1[a1+E2] p2=v1[a1+E2] s1=v1[a1+E2]"],
+  ["a host followed the named rollback in a catch-up", "v2 app=a2 env=E2; down s1; rb v1; up s1; v2 app=a2 env=E3", "p1=v1[a1+E2] s1=v1[a1+E2]"],
   ["only a later secret was rolled back", "v2 app=a2 env=P2 @P; v2 env=P3 @P; rb; v2 K", "p1=v1[a1+E1] s1=v1[a1+E1]"],
   ["only some of its hosts kept it", "v2 app=a2 env=E2; rb v1 @s1; v2 app=a2 @s1", "p1=v1[a1+E1] s1=v1[a1+E1]"],
 ];
