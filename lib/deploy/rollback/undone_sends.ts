@@ -87,11 +87,13 @@ export function sendsSince(
   return sentToSelected(history, secrets).filter(({ requested }) => requested > last);
 }
 
-/** A send that is undone on all of its known hosts, even one by one, is not for later hosts either. */
-export function undoneOn({ hosts }: Secrets, send: Send, to: Selector): Send {
-  const remains = hosts.values().some((host) =>
-    selects(send.to, host) && !selects(to, host) && !isUndone(send, host)
-  );
+/**
+ * A send that is undone on all of its hosts, even one by one, is not for later hosts either.
+ * @param omitsUnlisted true if the rollback's filter may leave out a host that the leader doesn't list.
+ */
+export function undoneOn({ hosts }: Secrets, send: Send, to: Selector, omitsUnlisted = false): Send {
+  const remains = omitsUnlisted ||
+    hosts.values().some((host) => selects(send.to, host) && !selects(to, host) && !isUndone(send, host));
   return mergeSends(send, { ...send, undone: remains || isByName(send.to) ? [to] : [to, send.to] });
 }
 

@@ -174,7 +174,7 @@ async function rollbackSettings(
   if (sends.length === 0) return back;
   const to = await inquiry!.selectorFor(settings, members.selected);
   const withFilter = await inquiry!.secrets(undefined, to);
-  const undone = sends.map((send) => undoneOn(withFilter, send, to));
+  const undone = sends.map((send) => undoneOn(withFilter, send, to, members.omitsUnlisted));
   return { ...back, ...undoesRotation && { undoesRotation }, secrets: { sends: undone, uploaded: [] } };
 }
 

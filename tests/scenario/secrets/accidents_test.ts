@@ -343,3 +343,14 @@ Deno.test("no host waits for a first secret that was rolled back on all hosts by
     await playTo(`${sent}; ${steps}; v3 app=a3`, "p1=v3[a3] p2=v3[a3] s1=v3[a3] exit 0");
   }
 });
+
+Deno.test("a filtered rollback leaves the secret of a host that the leader doesn't list", async () => {
+  for (const filter of ["@P", "@p1"]) {
+    const rest = `down s1; prune s1; rb ${filter}; up s1`;
+    await playTo(`hosts p1 s1; v1 R app=a1 env=E1; v1 env=E2; ${rest}`, "p1=v1[a1+E1] s1=v1[a1+E2] exit 0");
+    await playTo(
+      `hosts p1 s1; v1 app=a1 env=E1; v2 app=a2 env=E2; ${rest}; v3 app=a3`,
+      "p1=v3[a3+E1] s1=v3[a3+E2] exit 0",
+    );
+  }
+});
