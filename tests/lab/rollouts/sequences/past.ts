@@ -93,11 +93,16 @@ export class Past {
     return this.#worked.get(host) ?? [];
   }
 
-  /** The number of different file sets that have worked on a host since this version last did. */
+  /** The most file sets that a host had to keep at once since this version last worked there, counting a failed run's. */
   fileSetsAfter(text: string, host: string): number {
-    const worked = this.workedOn(host);
-    const later = worked.slice(worked.findLastIndex((each) => each.text === text) + 1);
-    return new Set(later.filter(hasFiles).map(({ app }) => app)).size;
+    const all = this.acts.flatMap(({ runs }) => runs).filter((run) => run.host === host);
+    const later = all.slice(all.findLastIndex((run) => run.hasSucceeded && run.version.text === text) + 1)
+      .filter(({ version }) => hasFiles(version) && version.text !== text);
+    const counts = later.map((last, index) => {
+      const kept = [...later.slice(0, index).filter(({ hasSucceeded }) => hasSucceeded), last];
+      return new Set(kept.map(({ version }) => version.app)).size;
+    });
+    return Math.max(0, ...counts);
   }
 
   /** The last version that has worked on a host, and that no rollback has taken back there. */
