@@ -365,10 +365,12 @@ function* spreadsOthersVersion(act: Act, past: Past): Findings {
 function* breaksAnotherHost(act: Act, order: Order, past: Past): Findings {
   const last = past.acts.findLast((each) => isOrder(each.step) && !isRefused(each));
   if (order.kind !== "rollback" || last === undefined) return;
-  const states = liveHosts(act.after).map(([, state]) => state);
+  const hosts = liveHosts(act.after);
   const isAcceptedRisk = (text: string) =>
-    order.max === "1" && states.some(({ isWorking }) => isWorking) &&
-    states.filter(({ isWorking, version }) => !isWorking && version?.text === text).length <= 2;
+    order.max === "1" && hosts.some(([, { isWorking }]) => isWorking) &&
+    hosts.filter(([host, { isWorking, version }]) =>
+        !isWorking && version?.text === text && !past.wasBrokenBeforeRollback(host)
+      ).length <= 2;
   for (const [index, { host, version: { text }, hasSucceeded }] of act.runs.entries()) {
     const tries = partsOf(last).back.filter((run) => run.version.text === text);
     const isRepeat = tries.some((run) =>

@@ -156,7 +156,8 @@ export class Past {
     );
     const act = this.acts.slice(Math.max(0, lastRollout)).find((each) =>
       partsOf(each).back.some((run) => run.host === host)
-    )!;
+    );
+    if (act === undefined) return false;
     return !(partsOf(act).forward.find((run) => run.host === host)?.hasSucceeded ??
       act.before.get(host)!.isWorking);
   }
