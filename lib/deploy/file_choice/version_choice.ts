@@ -222,11 +222,16 @@ export class VersionChoice {
     const running = builds.map((build) => this.#presentOf(build));
     const lacking = takers.flatMap(({ member, runs }) => runningWith(runs, settings.version) ? [] : member);
     const newest = running[0]!;
-    const problem = `Hosts run several builds of ${versionText(settings)}: ${groupsText(running)}`;
+    const problem = `Hosts run several builds of ${versionText(settings)}: ${groupsText(running)}. ` +
+      "Send the one that you mean with -file";
     const refusal = (advice: string, changes: Partial<Settings>) =>
-      `${problem}. Send the one that you mean with -file, or ${advice}: ` +
-      commandWith(this.#command, changes);
+      `${problem}, or ${advice}: ${commandWith(this.#command, changes)}`;
     if (lacking.length > 0) {
+      // The command selects a host that has the build. That must not give the secret to one that the user left out.
+      const hasSecret = [...settings.namedFiles, ...settings.dropped ?? []].some((file) =>
+        this.#secrets.has(file)
+      );
+      if (hasSecret && newest.members.length === 0) return problem;
       const members = [...this.#runnersOf(builds[0]!).slice(0, 1), ...lacking];
       return refusal(`give ${quoted(newest)} to the hosts that have none`, onlyOn(settings, members));
     }

@@ -4,7 +4,7 @@
  */
 import { Site, stepsOf } from "../../lab/rollouts/secrets/site.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
-import { endOf } from "./ends.ts";
+import { endOf, playTo } from "./ends.ts";
 
 type WayOut = (site: Site, refused: Site["last"]) => Promise<void>;
 
@@ -146,4 +146,11 @@ Deno.test("a refusal doesn't suggest a command whose -retain would be refused in
     "hosts p1 p2 s1; v1 R app=a1 env=E1; v1 env=E2 @p2; v2 R app=a2 env=E3 @P",
   );
   match(site.last.output, /-retain cannot be used while unselected hosts may lack the payload/);
+});
+
+Deno.test("the advice for several builds gives no secret to a host that the command did not select", async () => {
+  const builds = "hosts p1 s1 t1; v1 app=a1 env=E1; v2 app=a2 @p1; v2 app=a2b @s1";
+  const site = await playTo(`${builds}; v2 env=T1 @T`, "p1=v2[a2+E1] s1=v2[a2b+E1] t1=v1[a1+E1] refused D");
+  match(site.last.output, /Send the one that you mean with -file$/m);
+  await playTo(`${builds}; v2 env=E2; paste`, "p1=v2[a2+E1] s1=v2[a2b+E2] t1=v2[a2b+E2] exit 0");
 });
