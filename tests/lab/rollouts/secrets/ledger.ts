@@ -39,7 +39,12 @@ export class Ledger {
     for (const [file, content] of order.kind === "rollout" ? order.files : []) {
       if (SECRETS.includes(file)) this.#sent.push({ file, content, deed, to: order, doubts: [] });
     }
-    for (const sent of this.#sent) if (this.#mayUndo(deed, sent)) sent.doubts.push(order);
+    for (const sent of this.#sent.filter((sent) => this.#mayUndo(deed, sent))) {
+      sent.doubts.push(order);
+      // If it may be undone on all its hosts, it may not be for later ones either.
+      const hosts = deed.after.filter((host) => selects(sent.to, host));
+      if (hosts.length > 0 && hosts.every((host) => isInDoubt(sent, host))) sent.doubts.push(sent.to);
+    }
     this.#commands.push(deed);
   }
 

@@ -254,7 +254,10 @@ export class Past {
     }
     if (back.length > 0) this.#setUndone(act.selected, true);
     if (exitCode !== 1) this.succeeded.add(version.text, scopeOf(act, order));
-    if (exitCode === 0) this.#clear(version, act);
+    // A host that waits for a secret makes the exit code 2, although the version has worked on all the others.
+    if (exitCode === 0 || exitCode === 2 && forward.every((run) => run.hasSucceeded)) {
+      this.#clear(version, act);
+    }
     // Installing a host's own good version again is a repair, whose failure says nothing new about the version.
     const isRepair = act.selected.every((host) => this.lastGoodOn(host)?.text === version.text);
     // Nor does Ctrl-C, once every target has the version and none has failed.
