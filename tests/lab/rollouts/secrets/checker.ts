@@ -180,14 +180,19 @@ export class Checker {
     const bad = isFresh && rankOf(last.order.payload) === this.#accepted.length - 1 && last.order.payload;
     const isAboutIt = (host: Member) => last!.runs.some((run) => host.runs.includes(run));
     const targets = liveTargets(order, after).filter((host) => host.runs.length > 0);
+    const ends = new Set(
+      targets.map(({ runs }) => runs.at(-1)!).filter(({ payload }) => payload !== bad).map(versionOf),
+    );
     for (const host of targets) {
       const present = host.runs.at(-1)!;
       const isLeft = order.payload === undefined
         ? present.payload === bad && runs.some(({ payload }) => payload !== bad)
         : rankOf(present.payload) > rankOf(order.payload);
-      // A host may have no version to return to, or no secret that ever worked, if the exit code says so.
+      // A host may have no secret that ever worked, or no version to return to unless the others agree on one.
       const isStranded = order.exitCode === 1 &&
-        host.runs.every(({ payload, isOk }) => !isOk || order.payload === undefined && payload === bad);
+        host.runs.every(({ payload, isOk }) =>
+          !isOk || order.payload === undefined && payload === bad && ends.size !== 1
+        );
       if (isLeft && !isStranded) {
         yield { kind: "not rolled back", text: `${host.name} keeps ${versionOf(present)}` };
       }
