@@ -40,6 +40,7 @@ class Host {
         command: `"${directory}\\deploy.cmd" "two words"`,
         events: ["user:deploy"],
         files: true,
+        secrets: [],
       }],
     };
     await Deno.writeTextFile(`${folder}/web.json`, JSON.stringify(config));
