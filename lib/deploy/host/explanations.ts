@@ -14,6 +14,7 @@ export class Explanations {
   readonly #services: HostServices;
   readonly #waiting = new WeakSet<Run>();
   readonly #settled = new WeakSet<Run>();
+  readonly #blamed = new WeakMap<Run, string>();
 
   constructor(clock: Clock, services: HostServices) {
     this.#clock = clock;
@@ -25,6 +26,11 @@ export class Explanations {
     return this.#waiting.has(run) && !this.#settled.has(run);
   }
 
+  /** Records which check the run's status names, so that another check's output doesn't appear under that name. */
+  blame(run: Run, check: string): void {
+    this.#blamed.set(run, check);
+  }
+
   /** Attaches the output that made the run fail. Fetching more would only delay the rollback. */
   settle(run: Run, lines: readonly string[]): void {
     this.#settled.add(run);
@@ -33,10 +39,12 @@ export class Explanations {
 
   /** Reruns the `explain` command and attaches its output to the run. Earlier output may describe another version. */
   async fetch(run: Run): Promise<void> {
-    const failing = () =>
-      countedChecks(this.#services, run.scope.checks).filter(({ status, canExplain }) =>
-        status === "failing" && canExplain
-      );
+    const failing = () => {
+      const all = countedChecks(this.#services, run.scope.checks)
+        .filter(({ status, canExplain }) => status === "failing" && canExplain);
+      const blamed = all.find(({ name }) => name === this.#blamed.get(run));
+      return blamed ? [blamed] : all;
+    };
     if (this.isDue(run) || this.#settled.has(run) || failing().length === 0) return;
     const askedAtMs = this.#clock.wallMs();
     const endMs = this.#clock.nowMs() + EXPLAIN_MS;

@@ -348,7 +348,10 @@ export class RunSteps {
       if (passes > 0 && results.every(({ threshold }) => passes >= threshold)) return undefined;
       this.#returns.count(results);
       if (lost !== undefined) fault = lostServiceText(lost);
-      if (failed !== undefined) fault = faultOf(failed);
+      if (failed !== undefined) {
+        fault = faultOf(failed);
+        this.#explanations.blame(run, failed.name);
+      }
       const crashLoop = this.#findCrashLoop();
       if (crashLoop !== undefined) return crashLoop;
       const progress = failed !== undefined && broken === undefined ? startingText(failed.name) : fault;

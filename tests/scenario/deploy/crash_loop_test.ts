@@ -129,3 +129,20 @@ Deno.test("A process that is still running at the timeout gets the advice to wai
   match(slowStartText(results), /^The process on h1 was still running .* increase -check-timeout$/);
   equal(slowStartText([{ ...results[0], cause: "relapse" }]), undefined);
 });
+
+for (const order of [["web", "worker"], ["worker", "web"]]) {
+  Deno.test(`A failure shows the explanation of the check that it names, among ${order}`, async () => {
+    const [fleet, leader] = await startLed(1, ([host]) => {
+      host.configure({
+        checks: order.map((name) => ({ tags: { [name]: "" }, command: "probe", explain: `explain-${name}` })),
+        eventHandlers: [HANDLER],
+      });
+      defineCommand(host, "probe", () => ({ code: 1, output: "refused" }));
+      defineCommand(host, "explain-web", () => ({ output: "about web", ms: 2_000 }));
+      defineCommand(host, "explain-worker", () => ({ output: "about worker", ms: 10 }));
+    });
+    const rollout = await fleet.plan(leader, "v1", { checkTimeout: 5_000 });
+    match((await fleet.finish(rollout))[0], new RegExp(`the check '${order[0]}' fails`));
+    deepEqual(rollout.progress(0).results[0].explanation, [`about ${order[0]}`]);
+  });
+}
