@@ -38,12 +38,17 @@ export async function planSecrets(
   const waiting = choices.filter(({ awaited }) => awaited.length > 0);
   const names = waiting.map(({ host }) => host.name);
   const files = [...new Set(waiting.flatMap(({ awaited }) => awaited))];
+  // One command can serve only the hosts that wait for the same copies, so the advice begins with one such group.
+  const copiesOf = ({ host, awaited }: typeof waiting[number]) =>
+    awaited.map((file) => `${file}/${secrets.sendOf(host, file)?.key}`).join();
+  const [first = []] = Map.groupBy(waiting, copiesOf).values();
+  const [advised, advisedFiles] = [first.map(({ host }) => host.name), first[0]?.awaited ?? []];
   const areAllWaiting = names.length > 0 && names.length === members.targets.length;
   if (areAllWaiting && !leader.leases.isRollingOut(name)) {
     // Selected hosts that are down may have other secrets.
-    const isAll = members.selected.filter((member) => mayBeTarget(fleet, member)).length === names.length;
-    const namedFiles = [...settings.namedFiles, ...files];
-    const command = commandWith({ settings }, { namedFiles, ...!isAll && onlyOn(settings, names) });
+    const isAll = members.selected.filter((member) => mayBeTarget(fleet, member)).length === advised.length;
+    const namedFiles = [...settings.namedFiles, ...advisedFiles];
+    const command = commandWith({ settings }, { namedFiles, ...!isAll && onlyOn(settings, advised) });
     throw new Error(`No target can deploy, because ${awaitedText(files, listNames(names), command)}`);
   }
   // Behind another rollout, they may still get their secret in time. If not, the first one fails and says so.
@@ -61,7 +66,7 @@ export async function planSecrets(
   const failed = leader.leases.isRollingOut(name) ? [] : secrets.sends.filter(({ isOk }) => !isOk);
   const unfinished = new Set(failed.flatMap(({ id, file }) => used.has(id) ? file : []));
   const reason = () =>
-    awaitedText(files, listNames(names), sendingCommand(name, versionIn(settings), files, names));
+    awaitedText(files, listNames(names), sendingCommand(name, versionIn(settings), advisedFiles, advised));
   return {
     silent,
     warnings: [

@@ -154,3 +154,14 @@ Deno.test("the advice for several builds gives no secret to a host that the comm
   match(site.last.output, /Send the one that you mean with -file$/m);
   await playTo(`${builds}; v2 env=E2; paste`, "p1=v2[a2+E1] s1=v2[a2b+E2] t1=v2[a2b+E2] exit 0");
 });
+
+Deno.test("the advice for hosts that wait for different secrets serves one group at a time", async () => {
+  const lost = "hosts p1 s1 t1; v1 app=a1 env=P1 @P; v1 env=S1 @S; v1 env=T1 @T; lose p1; lose s1";
+  for (const filter of ["", "@p1,s1"]) {
+    const site = await Site.play(`${lost}; v2 app=a2 ${filter}`);
+    match(site.last.output, /sent to p1 and s1\. To send one, run `serf rollout -node=p1 -file=/);
+    await site.step("paste");
+    equal(site.last.exitCode, 0, site.transcript);
+    match(site.state, /^p1=v2\S+ s1=none/);
+  }
+});
