@@ -50,10 +50,11 @@ export async function admit(local: AdmissionHost, request: RunRequest): Promise<
   const found = await findSet(local, request);
   if (found === undefined) return undefined;
   const { set, witnesses } = found;
-  const { name, trigger, intent, secrets: command } = request;
+  const { name, trigger, intent, secrets: command, sends } = request;
   const { self } = local.cluster;
   const hiddenBy = (secrets: ReadonlySet<string>) =>
     set.files.map((file) => file.name).filter((file) => secrets.has(file));
+  local.secrets.log.add(name, sends ?? []);
   // Members that run 2.0.0 tell whom a secret was for only through the set's origins.
   for (const { name: file, key } of trigger === "rollout" ? [] : set.origins?.files ?? []) {
     if (local.secrets.filesOf(name).has(file)) local.secrets.log.add(name, grantedSends(set, file, key));
@@ -75,7 +76,7 @@ export async function admit(local: AdmissionHost, request: RunRequest): Promise<
         `Run the command on an upgraded host, or use -node to select only hosts that run the version of ${request.from}`,
     );
   }
-  if (!witnesses.some((member) => inquiry.answers.has(member))) {
+  if (sends === undefined && !witnesses.some((member) => inquiry.answers.has(member))) {
     throw new Error(`${witnesses[0]} did not say which secrets this version needs. Check that agent`);
   }
   if (trigger !== "rollout" && !inquiry.hosts.some(({ listed }) => listed)) {

@@ -179,6 +179,7 @@ export class Rollout {
       isStopped,
       isDismissed: () => this.#isDismissed,
       intent: () => recorder.intentOf(state.plan),
+      sendsFor: (member) => leader.files.secrets.sendsFor(settings.name, [member]),
       prepare: (member, restarts) => this.#prepare(member, restarts),
       onChanged: (result) => {
         if (result !== undefined) this.#onResult(result);

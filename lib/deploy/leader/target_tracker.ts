@@ -14,11 +14,14 @@ import { type HostFacts, OBSERVE, START, type StartIntent } from "../peers/calls
 import type { Cluster } from "../peers/cluster.ts";
 import type { Target, TargetProgress } from "../fleet/evidence.ts";
 import type { Fleet } from "../fleet/fleet.ts";
-import { hashesIn, isByName, shortHash } from "../model/sends.ts";
+import { hashesIn, isByName, type Send, shortHash } from "../model/sends.ts";
 import { HostCalls } from "./host_calls.ts";
 import { healthOf, HIDDEN_MS_MIN, isReplaced, observationResult } from "./next_step.ts";
 import { Observer } from "./observer.ts";
 import { failed, OK, RemoteRun, type RolloutStatus, type RunOutcome, unknown } from "./remote_run.ts";
+
+/** As JSON. A longer request goes without the list of sends, which the host then has to ask for. */
+const WITH_SENDS_LENGTH_MAX = 16_000;
 
 /** How often the leader polls its own member list. The interval starts short, because gossip is usually fast. */
 const POLL_MS_MIN = 5;
@@ -32,6 +35,8 @@ export interface TrackedRollout extends RolloutStatus {
   readonly lease: RolloutLease;
   /** The reason for the run, which the host records. */
   intent(): StartIntent;
+  /** See `LocalSecrets.sendsFor`. */
+  sendsFor(member: string): Send[];
   /** Called just before a run starts. Returns why the run must not start, or "". */
   prepare(member: string, restarts: boolean): Promise<string>;
   /** Called when the phase changes, and again later with the result. */
@@ -243,11 +248,13 @@ export class TargetTracker {
       observeMs,
       restartMs,
     };
+    const withSends = { ...start, sends: this.#rollout.sendsFor(this.member) };
+    const request = JSON.stringify(withSends).length <= WITH_SENDS_LENGTH_MAX ? withSends : start;
     const run = this.#open(event);
     if (restarts) lease.expectRestart(this.member, true);
     const fault = await prepare(this.member, restarts);
     const outcome = fault === ""
-      ? await run.follow(restarts, () => calls.ask(this.member, START, start))
+      ? await run.follow(restarts, () => calls.ask(this.member, START, request))
       : failed(fault);
     if (restarts) lease.expectRestart(this.member, false);
     if (!outcome.isFenced) return await this.#finish(outcome);

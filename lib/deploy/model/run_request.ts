@@ -6,7 +6,7 @@
  * the host catches up on a version that it missed.
  */
 import type { RetainedEntry } from "../../retained/entry.ts";
-import type { CommandSecrets } from "./sends.ts";
+import type { CommandSecrets, Send } from "./sends.ts";
 import type { Intent } from "./release.ts";
 import type { Revision } from "../../retained/revision.ts";
 
@@ -28,6 +28,8 @@ export interface RunRequest {
   readonly hasNoFiles?: boolean;
   /** What a rollout adds to the list of sends. Missing if its leader runs 2.0.0. */
   readonly secrets?: CommandSecrets;
+  /** All sends that this host needs, if the rollout's leader has included them. */
+  readonly sends?: readonly Send[];
   /** True for a catch-up that repeats the last run's version and revision, in order to apply a missed secret. */
   readonly isForSecrets?: boolean;
   /** Why the leader started the run. Only for a rollout. */

@@ -100,6 +100,18 @@ export class LocalSecrets {
     return lists.length === 0 ? undefined : [...new Set(lists.flat())];
   }
 
+  /** The sends that these members need in order to choose their secrets, oldest first. */
+  sendsFor(name: string, members: readonly string[]): Send[] {
+    const all = this.log.of(name).sort(byRank);
+    const asked = new Set(members.map(shortHash));
+    // One send to another host shows that the event has this secret, even if nobody sent it to the asked ones.
+    const samples = new Map(all.filter(isStandingByName).map((send) => [send.file, send]));
+    return all.filter((send) =>
+      !isByName(send.to) || samples.get(send.file) === send ||
+      hashesIn(send.to).some((hash) => asked.has(hash))
+    );
+  }
+
   /**
    * The sets with this host's secrets. Those of the last run and the last success are required. The others let a
    * rollback return to a kept version, or undo the last rotation.
@@ -206,16 +218,11 @@ export class LocalSecrets {
     const { cluster, store, handlersOf } = this.#options;
     if (!store.isReady()) return { state: "starting", sends: [], isCut: false };
     this.migrate(name, files.filter(isFileName).slice(0, FILES_MAX));
-    const all = this.log.of(name).sort(byRank);
-    const asked = new Set([cluster.self, ...about].map(shortHash));
-    const hasGroups = digestOf(all) === digest;
-    // One send to another host shows that the event has this secret, even if nobody sent it to the asked ones.
-    const samples = new Map(all.filter(isStandingByName).map((send) => [send.file, send]));
-    const wanted = all.filter((send) =>
-      isByName(send.to)
-        ? samples.get(send.file) === send || hashesIn(send.to).some((hash) => asked.has(hash))
-        : !hasGroups
-    ).slice(Math.max(0, offset));
+    const hasGroups = digestOf(this.log.of(name)) === digest;
+    const wanted = this.sendsFor(name, [cluster.self, ...about]).filter(({ to }) =>
+      !hasGroups || isByName(to)
+    )
+      .slice(Math.max(0, offset));
     const sends = fitting(wanted, SENDS_BYTES_MAX);
     const isHost = offset === 0 && handlersOf(name).some(({ files }) => files);
     return {

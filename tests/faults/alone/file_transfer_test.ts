@@ -85,5 +85,8 @@ test(
   async (hosts, rollOut) => {
     await hosts.filter(0, `ip saddr ${hosts.addressOf(1)} tcp dport 7946 drop`);
     match(await rollOut(2), /to 2 hosts: done after[^]*^Done: 2 ok/m);
+    const command = `echo A=1 > .env && ${OURS} rollout -observe=0 -batch=100% -file=.env deploy v1 2>&1`;
+    match((await hosts.tryRun(0, command)).stdout, /^Done: 2 ok/m);
+    match(await rollOut(1), /^Done: 2 ok/m);
   },
 );

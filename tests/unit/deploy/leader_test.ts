@@ -111,6 +111,7 @@ for (const [run, states, expected] of RUNS) {
       settings: SETTINGS,
       lease: { renewAt: (name) => fleet.ask(name) },
       intent: () => ({ intent: "release" }),
+      sendsFor: () => [],
       prepare: () => Promise.resolve(""),
       onChanged() {},
       isStopped: () => false,
