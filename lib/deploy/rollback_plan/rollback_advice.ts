@@ -123,8 +123,11 @@ export class RollbackAdvice {
     const routes = routesOf(history, mark);
     checkRoutes(history, mark, routes, false);
     const retention = decideRetention(history, routes, fleetStateOf(this.#facts, routes.main, false));
-    const isSafe = leftOutBy(history, routes, retention).length === 0 && isKnownToWork(history, routes);
-    return isSafe ? routes : undefined;
+    // A host that is down may be back by the time that the user pastes the command.
+    const returning = history.absent.map((member) => [member, routes.main] as const);
+    const destinations = new Map([...returning, ...routes.destinations]);
+    const leftOut = leftOutBy(history, { ...routes, destinations }, retention);
+    return leftOut.length === 0 && isKnownToWork(history, routes) ? routes : undefined;
   }
 
   async #commandText({ word, routes }: Suggestion): Promise<string> {

@@ -66,6 +66,8 @@ const HARMLESS = [
   ["a failed run has pushed out the files of a version", "v1 app=1 env=e1; down b; v3 K app=3; up b; v4 K app=5 @a; v5 K app=7; v6 K app=9 A fail=a; rb"],
   ["a rollback goes past a host that it broke, and one that was broken already", "v1 app=1 env=e1; break v1; join c; v4 K app=6 A fail=c; join d; rb"],
   ["a version is deployed again while a host waits for a secret", "v1 app=1 env=e1; v2 K env=e2 fail=b; v3 K; lose b; break v2; rb v2; v3 K; v4 K app=7; rb"],
+  ["a suggestion passes over a version that failed in an automatic rollback", "v1 R app=1 env=e1; down b; v2 R K; nobuild b; up b; fix b; break v2; v4 R K app=6 A fail=a; down b; v5 R K app=7; up b; rb"],
+  ["a host that is down was left out of a canary", "v1 app=1 env=e1; v2 K @a; v3 K stop=1; v4 K app=4 @a; v4 K env=e5 S A fail=b; down b; rb; up b; paste"],
   ["a host that returns outdates the advice", "v1 R app=1 env=e1; v2 R K env=e3; break v1; rb; v3 R K env=e5; down b; rb; up b; paste"],
 ];
 

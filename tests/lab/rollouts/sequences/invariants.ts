@@ -127,11 +127,11 @@ function* passesOver(act: Act, _order: Order, past: Past): Findings {
   for (const { host, version } of act.runs) {
     const worked = past.workedOn(host).filter(({ payload }) => isUnasked(act) || payload === act.named)
       .map(({ text }) => text);
-    // A rollback has named it again, and it has failed on every host that tried.
+    // A rollback has returned to it, and it has failed on every host that tried.
     const hasFailedAgain = (text: string) => {
       const last = past.acts.findLast(({ runs }) => runs.some((run) => run.version.text === text))!;
-      return last.step.kind === "rollback" &&
-        !last.runs.some((run) => run.version.text === text && run.hasSucceeded);
+      const attempts = partsOf(last).back.filter((run) => run.version.text === text);
+      return attempts.length > 0 && attempts.every(({ hasSucceeded }) => !hasSucceeded);
     };
     const isOut = (text: string) =>
       hasFailedAgain(text) || text === past.lastChange(act.selected)?.version.text ||
