@@ -14,7 +14,7 @@ export class Explanations {
   readonly #services: HostServices;
   readonly #waiting = new WeakSet<Run>();
   readonly #settled = new WeakSet<Run>();
-  readonly #blamed = new WeakMap<Run, string>();
+  readonly #blamed = new WeakMap<Run, string | undefined>();
 
   constructor(clock: Clock, services: HostServices) {
     this.#clock = clock;
@@ -26,8 +26,8 @@ export class Explanations {
     return this.#waiting.has(run) && !this.#settled.has(run);
   }
 
-  /** Records which check the run's status names, so that another check's output doesn't appear under that name. */
-  blame(run: Run, check: string): void {
+  /** Records which check the run's status names, if any, so that another check's output doesn't appear under that name. */
+  blame(run: Run, check: string | undefined): void {
     this.#blamed.set(run, check);
   }
 

@@ -344,14 +344,12 @@ export class RunSteps {
       const failing = results.filter(({ failure }) => failure !== "");
       const broken = failing.find(({ failure }) => !isNormalStart(failure, beganMs - startMs));
       failed = broken ?? failing[0];
+      this.#explanations.blame(run, failed?.name);
       passes = failed === undefined && lost === undefined ? passes + 1 : 0;
       if (passes > 0 && results.every(({ threshold }) => passes >= threshold)) return undefined;
       this.#returns.count(results);
       if (lost !== undefined) fault = lostServiceText(lost);
-      if (failed !== undefined) {
-        fault = faultOf(failed);
-        this.#explanations.blame(run, failed.name);
-      }
+      if (failed !== undefined) fault = faultOf(failed);
       const crashLoop = this.#findCrashLoop();
       if (crashLoop !== undefined) return crashLoop;
       const progress = failed !== undefined && broken === undefined ? startingText(failed.name) : fault;

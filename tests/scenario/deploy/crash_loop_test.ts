@@ -146,3 +146,26 @@ for (const order of [["web", "worker"], ["worker", "web"]]) {
     deepEqual(rollout.progress(0).results[0].explanation, [`about ${order[0]}`]);
   });
 }
+
+Deno.test("A failure during the observation doesn't show the explanation of a check that was only slow", async () => {
+  let startedMs = Infinity;
+  const [fleet, leader] = await startLed(1, ([host]) => {
+    const ageMs = () => host.clock.nowMs() - startedMs;
+    host.configure({
+      checks: ["web", "worker"].map((name) => (
+        { tags: { [name]: "" }, command: `probe-${name}`, interval: "1s", explain: `explain-${name}` }
+      )),
+      eventHandlers: [{ ...HANDLER, command: "switch" }],
+    });
+    defineCommand(host, "switch", () => {
+      startedMs = host.clock.nowMs();
+      return {};
+    });
+    defineCommand(host, "probe-web", () => ({ code: Number(ageMs() > 10_000) }));
+    defineCommand(host, "probe-worker", () => ({ code: Number(ageMs() < 1_500 || ageMs() > 10_000) }));
+    for (const name of ["web", "worker"]) defineCommand(host, `explain-${name}`, () => ({ output: name }));
+  });
+  const rollout = await fleet.plan(leader, "v1", { observe: "30s" });
+  match((await fleet.finish(rollout)).at(-1), /the check 'web' fails/);
+  deepEqual(rollout.progress(0).results.at(-1).explanation, ["web"]);
+});
