@@ -26,7 +26,7 @@ type Invariant = (act: Act, order: Order, past: Past) => Findings;
 export const NO_EARLIER_VERSION = /No earlier version is known to work/;
 const NO_SAFE_CHOICE = /Earlier versions: .+ on .+\. Serf cannot suggest one/;
 
-/** A host keeps this many file sets: that of its last run, and the newest ones that worked. */
+/** A host keeps the files of this many versions: the last one that it ran, and the newest ones that worked. */
 const KEPT_SETS = 3;
 
 export class Judge {
