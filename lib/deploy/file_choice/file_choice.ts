@@ -145,9 +145,9 @@ export class FileChoice {
   /** The edited copy takes the place of each send that gives hosts this content, so other groups keep theirs. */
   #editsOf(secrets: Secrets, draft: Draft): Draft[] {
     const { sends, hosts } = this.#sharedWith(secrets);
-    // Hosts that have no `.env` yet get one by the command's own selector.
+    // Hosts that were never sent a `.env` get one by the command's own selector. It replaces no send, so it overrules none.
     const hasAll = hosts.every((member) => sends.some(({ to }) => selects(to, secrets.hosts.get(member)!)));
-    return hasAll ? editsOf(secrets, sends, draft) : [draft];
+    return [...editsOf(secrets, sends, draft), ...hasAll ? [] : [{ ...draft, rank: 0 }]];
   }
 
   /** @throws {Error} if this host has missed a secret, or if the secret has changed since the first call. */

@@ -23,6 +23,7 @@ import {
 /** A known host. One that is down has no runs and no copies. */
 export interface Recipient {
   readonly name: string;
+  readonly isDown?: boolean;
   /** The `-tag` filters that match it now, as JSON. */
   readonly groups: ReadonlySet<string>;
   /** Oldest first. */

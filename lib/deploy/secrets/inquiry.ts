@@ -110,6 +110,7 @@ export class Inquiry {
     }
     const hosts = recipients.map(({ name, host }): Recipient => ({
       name,
+      isDown: host === undefined,
       groups: groups.get(name)!,
       runs: host?.runs ?? [],
       copies: host?.copies.filter(({ set }) => isValidSet(set)) ?? [],

@@ -124,7 +124,12 @@ export function sharedWith(
   const key = keyIn(last, ENV_FILE);
   const own = sendOf(editor);
   if ((own?.key ?? DROPPED) !== key) return undefined;
-  const hosts = [...secrets.hosts.values()].filter((host) => (sendOf(host)?.key ?? DROPPED) === key);
+  // A new host that is waiting for its first copy may belong to any group.
+  const isWaiting = (host: Recipient) =>
+    !host.isDown && host.runs.every((run) => keyIn(run, ENV_FILE) !== DROPPED) &&
+    secrets.choose(host).awaited.includes(ENV_FILE);
+  const keyOf = (host: Recipient) => sendOf(host)?.key ?? (isWaiting(host) ? undefined : DROPPED);
+  const hosts = [...secrets.hosts.values()].filter((host) => keyOf(host) === key);
   return {
     sends: [...new Set(hosts.flatMap((host) => sendOf(host) ?? []))],
     hosts: hosts.map(({ name }) => name),

@@ -39,6 +39,7 @@ Deno.test("The checker notices a skipped host, and advice that is refused or sen
 // deno-fmt-ignore
 const HARMLESS = [
   ["a new host gets the first .env, which came from an edit", "hosts p1 s1; v1 R app=a1; appenv p1 E3; up p3"],
+  ["a first edit reaches a host that has left its group", "hosts p1 p2 s1; v1 R app=a1; v1 env=P1 @P; retag p2 S; up t1; appenv s1 E4"],
   ["a rollback fails for a host that has no version to return to", "hosts p1 s1; v1 app=a1; v2 app=a2 @P; up s2; v3 app=a3 @S; rb"],
   ["a rollback fails for a host whose only secret has failed", "hosts p1; v1 R app=a1 env=P1 @P; v2 app=a2; up t1; v2 env=E3 @T fail=t1; rb v1"],
   ["a secret that was rolled back on its only host is not for a new one", "hosts p1 s1; v1 R app=a1 env=E1; v2 app=a2 env=E2 @S; rb @s1; up s2"],

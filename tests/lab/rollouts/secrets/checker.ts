@@ -144,9 +144,7 @@ export class Checker {
       sent.deed === deed || sent.deed.order.exitCode === undefined || hasArrived(sent, host);
     if ([firm, ...later.filter(counts)].some((sent) => sent && sent.content === content)) return undefined;
     if (content === undefined) {
-      const all = ledger.all(file);
-      const isNeeded = all.every((sent) => sent.content !== undefined) &&
-        all.some((sent) => hasSucceeded(sent.deed.order) && sent.doubts.length === 0) &&
+      const isNeeded = ledger.isNeeded(file) &&
         !host.runs.some(({ isOk, files }) => isOk && !files.has(file));
       return firm !== undefined || isNeeded ? "missing secret" : undefined;
     }

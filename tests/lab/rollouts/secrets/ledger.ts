@@ -52,6 +52,13 @@ export class Ledger {
     return this.#sent.filter((sent) => sent.file === file);
   }
 
+  /** True if some hosts were certainly sent the file, so that a new host must wait for its copy. */
+  isNeeded(file: string): boolean {
+    const all = this.all(file);
+    return all.every((sent) => sent.content !== undefined) &&
+      all.some((sent) => hasSucceeded(sent.deed.order) && sent.doubts.length === 0);
+  }
+
   /** The sends that select the host with its present tags. */
   sentTo(host: Member, file: string): Sent[] {
     return this.all(file).filter(({ to }) => selects(to, host));
@@ -76,7 +83,11 @@ export class Ledger {
     const edited = envOf(before.find(({ name }) => name === order.via)!);
     const content = order.files.get("env");
     // The hosts that were never sent one share the lack of it. If no host has one, so do later hosts.
-    const lacking = before.filter((host) => envOf(host) === undefined).map(({ name }) => name);
+    const lacks = (host: Member) =>
+      this.sentTo(host, "env").length > 0
+        ? envOf(host) === undefined
+        : !host.isUp || !this.isNeeded("env") || host.runs.some(({ files }) => !files.has("env"));
+    const lacking = before.filter(lacks).map(({ name }) => name);
     const nodes = lacking.length === before.length ? [] : lacking;
     if (edited === undefined) {
       this.#sent.unshift({ file: "env", content, deed, to: { ...order, nodes }, doubts: [] });
