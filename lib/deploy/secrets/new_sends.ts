@@ -124,9 +124,14 @@ export function sharedWith(
   const key = keyIn(last, ENV_FILE);
   const own = sendOf(editor);
   if ((own?.key ?? DROPPED) !== key) return undefined;
-  // A new host that is waiting for its first copy may belong to any group.
+  // If some hosts have a copy, a new host that is waiting for its first one may belong to their group.
+  const inUse = [
+    ...secrets.sends.filter(({ file, isOk, undone }) => file === ENV_FILE && isOk && undone.length === 0),
+    ...[...secrets.hosts.values()].flatMap((host) => sendOf(host) ?? []),
+  ];
+  const hasGroups = inUse.some((send) => send.key !== DROPPED);
   const isWaiting = (host: Recipient) =>
-    !host.isDown && host.runs.every((run) => keyIn(run, ENV_FILE) !== DROPPED) &&
+    hasGroups && !host.isDown && host.runs.every((run) => keyIn(run, ENV_FILE) !== DROPPED) &&
     secrets.choose(host).awaited.includes(ENV_FILE);
   const keyOf = (host: Recipient) => sendOf(host)?.key ?? (isWaiting(host) ? undefined : DROPPED);
   const hosts = [...secrets.hosts.values()].filter((host) => keyOf(host) === key);

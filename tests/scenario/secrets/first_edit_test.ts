@@ -21,6 +21,14 @@ Deno.test("a host that moves to another group after a first edit gets that group
 Deno.test("a first edit spares a host that is waiting for its secret", async () => {
   const waiting = "hosts p1 s1; v1 R app=a1; v1 env=P1 @p1; up p2";
   await playTo(`${waiting}; appenv s1 E3`, "p1=v1[a1+P1] p2=none s1=v1[a1+E3] exit 0");
+  await playTo(`${waiting}; down p1; prune p1; appenv s1 E3`, "p2=none s1=v1[a1+E3] exit 0");
+});
+
+Deno.test("a first edit is for all hosts if the only other .env has failed", async () => {
+  const all = "p1=v3[a3+E2] p2=v3[a3+E2] p3=v3[a3+E2] exit 0";
+  for (const failure of ["v2 app=a2 env=bad1; rb v1", "v1 env=bad1; v2 app=a2"]) {
+    await playTo(`hosts p1; v1 R app=a1; ${failure}; up p2; appenv p1 E2; up p3; v3 app=a3`, all);
+  }
 });
 
 Deno.test("a first edit reaches a host that was down", async () => {
