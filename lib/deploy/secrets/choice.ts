@@ -73,7 +73,7 @@ export class Secrets {
   /** The sends by the hash of each name that they list, or else under "". A thousand hosts may each have their own. */
   readonly #byHost = new Map<string, Send[]>();
   readonly #holders = once(() => this.#findHolders());
-  readonly #needed = once(() => this.#findNeeded());
+  readonly #needed = once(() => new Set(this.files().filter((file) => this.isInForce(file))));
 
   /** @param command the running command. Its own sends count although they have not succeeded yet. */
   constructor(sends: readonly Send[], hosts: readonly Recipient[], command: CommandSecrets = NO_COMMAND) {
@@ -159,6 +159,18 @@ export class Secrets {
     return last === undefined || choice.awaited.length > 0 ? [] : differingSecrets(last, choice);
   }
 
+  /** True if some hosts were sent the secret by a send that passes the test, and it was not taken from all of them again. */
+  isInForce(file: string, test = (_: Send) => true): boolean {
+    const sends = this.sends.filter((send) => send.file === file);
+    const drops = sends.filter(({ key, isOk }) => key === DROPPED && isOk);
+    const isOver = (send: Send) => {
+      const laterDrops = drops.filter((drop) => byRank(drop, send) > 0);
+      const takenFrom = [...send.undone, ...laterDrops.map(({ to }) => to)];
+      return takenFrom.some((to) => isForAll(to) || selectorKey(to) === selectorKey(send.to));
+    };
+    return sends.some((send) => send.key !== DROPPED && test(send) && !isOver(send));
+  }
+
   #standing(host: Recipient, file: string): Send[] {
     return this.sentTo(host).filter((send) => send.file === file && !isUndone(send, host));
   }
@@ -186,19 +198,6 @@ export class Secrets {
       }
     }
     return holders;
-  }
-
-  /** The secrets that some hosts were sent, and that were not taken from all of those hosts again. */
-  #findNeeded(): Set<string> {
-    const drops = this.sends.filter(({ key, isOk }) => key === DROPPED && isOk);
-    const isOver = (send: Send) => {
-      const laterDrops = drops.filter((drop) => drop.file === send.file && byRank(drop, send) > 0);
-      const takenFrom = [...send.undone, ...laterDrops.map(({ to }) => to)];
-      return takenFrom.some((to) => isForAll(to) || selectorKey(to) === selectorKey(send.to));
-    };
-    const isNeeded = (file: string) =>
-      this.sends.some((send) => send.file === file && send.key !== DROPPED && !isOver(send));
-    return new Set(this.files().filter(isNeeded));
   }
 }
 

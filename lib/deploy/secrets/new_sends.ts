@@ -124,12 +124,8 @@ export function sharedWith(
   const key = keyIn(last, ENV_FILE);
   const own = sendOf(editor);
   if ((own?.key ?? DROPPED) !== key) return undefined;
-  // If some hosts have a copy, a new host that is waiting for its first one may belong to their group.
-  const inUse = [
-    ...secrets.sends.filter(({ file, isOk, undone }) => file === ENV_FILE && isOk && undone.length === 0),
-    ...[...secrets.hosts.values()].flatMap((host) => sendOf(host) ?? []),
-  ];
-  const hasGroups = inUse.some((send) => send.key !== DROPPED);
+  // A waiting host may belong to another group, unless the only copies were meant for the editor too, and have failed.
+  const hasGroups = secrets.isInForce(ENV_FILE, ({ isOk, to }) => isOk || !selects(to, editor));
   const isWaiting = (host: Recipient) =>
     hasGroups && !host.isDown && host.runs.every((run) => keyIn(run, ENV_FILE) !== DROPPED) &&
     secrets.choose(host).awaited.includes(ENV_FILE);

@@ -24,9 +24,15 @@ Deno.test("a first edit spares a host that is waiting for its secret", async () 
   await playTo(`${waiting}; down p1; prune p1; appenv s1 E3`, "p2=none s1=v1[a1+E3] exit 0");
 });
 
+Deno.test("a first edit spares the new hosts of a group whose only .env has not reached all of it", async () => {
+  const stopped = "hosts p1 p2 s1; v1 R app=a1; v1 env=P1 @P stop=1; down p1; down p2; up p3";
+  await playTo(`${stopped}; appenv s1 E3; up p4`, "p3=none p4=none s1=v1[a1+E3] exit 0");
+});
+
 Deno.test("a first edit is for all hosts if the only other .env has failed", async () => {
   const all = "p1=v3[a3+E2] p2=v3[a3+E2] p3=v3[a3+E2] exit 0";
-  for (const failure of ["v2 app=a2 env=bad1; rb v1", "v1 env=bad1; v2 app=a2"]) {
+  const failed = "v2 app=a2 env=bad1; rb v1";
+  for (const failure of [failed, "v1 env=bad1; v2 app=a2", `v1 env=E1 @p1; v1 drop=env @p1; ${failed}`]) {
     await playTo(`hosts p1; v1 R app=a1; ${failure}; up p2; appenv p1 E2; up p3; v3 app=a3`, all);
   }
 });
