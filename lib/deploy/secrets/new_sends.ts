@@ -124,7 +124,7 @@ export function sharedWith(
   const key = keyIn(last, ENV_FILE);
   const own = sendOf(editor);
   if ((own?.key ?? DROPPED) !== key) return undefined;
-  // A waiting host may belong to another group, unless the only copies were meant for the editor too, and have failed.
+  // A waiting host may belong to another group, unless only unfinished rollouts to the editor have sent a copy.
   const hasGroups = secrets.isInForce(ENV_FILE, ({ isOk, to }) => isOk || !selects(to, editor));
   const isWaiting = (host: Recipient) =>
     hasGroups && !host.isDown && host.runs.every((run) => keyIn(run, ENV_FILE) !== DROPPED) &&
