@@ -1,9 +1,12 @@
-/** In a pair of agents, pings cannot tell which end is at fault. The doctor must name the right host, and the right fix. */
-import { eventually, PATIENCE_MS } from "../lab/agents.ts";
-import { OURS } from "../lab/binaries.ts";
-import { CAN_FILTER } from "../lab/network/firewall.ts";
-import { equal, match } from "../support/assert.ts";
-import { HostPair, KEY_FLAGS } from "../support/host_pair.ts";
+/**
+ * In a pair of agents, pings cannot tell which end is at fault. The doctor must name the right host, and the right fix.
+ * That needs the other agent's report within a few seconds, so this file runs alone.
+ */
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { OURS } from "../../lab/binaries.ts";
+import { CAN_FILTER } from "../../lab/network/firewall.ts";
+import { equal, match } from "../../support/assert.ts";
+import { HostPair, KEY_FLAGS } from "../../support/host_pair.ts";
 
 const ignore = OURS === undefined || !CAN_FILTER;
 const UDP = "udp-outbound-blocked one";
