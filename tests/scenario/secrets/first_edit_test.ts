@@ -44,7 +44,7 @@ Deno.test("a first edit reaches a host that was down", async () => {
   );
 });
 
-Deno.test("a first edit reaches the hosts whose .env was dropped, and those that never had one", async () => {
+Deno.test("a first edit reaches both hosts whose .env was dropped and hosts that never had a .env", async () => {
   const dropped = `${ONLY_P}; v1 drop=env @P; appenv s1 E3`;
   await playTo(`${dropped}; up p2`, "p1=v1[a1+E3] p2=v1[a1+E3] s1=v1[a1+E3] exit 0");
   await playTo(`${dropped}; rb`, "p1=v1[a1] s1=v1[a1] exit 0");
