@@ -14,6 +14,8 @@ export interface Command {
   /** The names given with `-file` and with `-drop`, without the secrets. */
   readonly named: readonly string[];
   readonly dropped: readonly string[];
+  /** True for a command of `serf app`, which means the build of each target's last run, even if that failed. */
+  readonly meansLastRun: boolean;
 }
 
 /** False if the command names only secrets, `serf.sig` or nothing. */

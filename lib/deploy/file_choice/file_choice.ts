@@ -90,6 +90,7 @@ export class FileChoice {
         .map((host) => ({ ...host, runs: host.runs.filter(({ wasCurrent }) => !wasCurrent) })),
       named: namedFiles.filter((file) => !secretNames.has(file)),
       dropped: dropped.filter((file) => !secretNames.has(file)),
+      meansLastRun: this.#keepFrom !== "",
     };
     const uploaded: SecretCopy[] = [];
     for (const file of namedFiles) {
@@ -116,7 +117,7 @@ export class FileChoice {
       const mergesGroups = checkGroups(command, secrets, draft);
       return !mergesGroups && isRepeat(secrets, draft) ? [] : [draft];
     });
-    if (this.#keepFrom !== "") this.#checkRunning(command);
+    if (command.meansLastRun) this.#checkRunning(command);
     else if (sent.length > 0) checkPayload(command);
     const chosen = await new VersionChoice(this.#leader, command, this.#upload).choose();
     if (chosen.isPromotion && !keepFiles) checkPromotion(command, secrets);

@@ -3,7 +3,8 @@ import { listNames } from "../../base/human_text.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { UNLISTED_ADVICE } from "../model/secret_text.ts";
-import { endedReleases, releasesOf, targetsOf } from "../rollback/history.ts";
+import { ownRuns } from "../file_sets/set_policy.ts";
+import { endedReleases, type MemberHistory, releasesOf, targetsOf } from "../rollback/history.ts";
 import { hasNotBegun, rollbacksOf } from "../rollback/outcomes.ts";
 import { DROPPED } from "../model/sends.ts";
 import type { Secrets } from "../secrets/choice.ts";
@@ -70,17 +71,20 @@ function findOutdated(
   if (last === undefined || namesVersion(command)) return undefined;
   // If the version came with nothing but secrets, as an image's tag may, this command is the only way to retry it.
   const wasRolledBack = rollbacksOf(history, last).length > 0 && !(last.namedFiles?.length && !last.files);
-  const running = Map.groupBy(takers.filter(presentRunOf), (host) => presentRunOf(host)!.version ?? "");
+  const runOf = ({ runs }: MemberHistory) => ownRuns(runs)[0];
+  const running = Map.groupBy(takers.filter(runOf), (host) => runOf(host)!.version ?? "");
   const isOutdatedBy = (other: string) =>
     other !== settings.version && (wasRolledBack || firstOf(other) > firstOf(settings.version));
+  const hasOtherSuccess = ({ runs }: MemberHistory) =>
+    ownRuns(runs).some(({ state, version }) => state === "ok" && version !== settings.version);
   const [newer] = [...running].filter(([payload, hosts]) =>
-    isOutdatedBy(payload) && hosts.some((host) => presentRunOf(host)!.state === "ok")
+    isOutdatedBy(payload) && hosts.some(hasOtherSuccess)
   );
   if (newer === undefined) return undefined;
-  const fresh = takers.filter((host) => !presentRunOf(host)).map(({ member }) => member);
+  const fresh = takers.filter((host) => !runOf(host)).map(({ member }) => member);
   const commands = Array.from(running, ([, hosts], index) => {
     const members = [...hosts.map(({ member }) => member), ...index === 0 ? fresh : []];
-    const { payload } = presentRunOf(hosts[0]!)!;
+    const { payload } = runOf(hosts[0]!)!;
     return commandWith(command, { ...changes, payload, ...running.size > 1 && onlyOn(settings, members) });
   });
   const hosts = listNames(newer[1].map(({ member }) => member));

@@ -266,8 +266,9 @@ export class VersionChoice {
   }
 
   #buildsOf(known: readonly KnownSet[]): Build[] {
-    const { settings: { version }, takers, history: { value } } = this.#command;
-    const own = takers.flatMap(({ runs }) => runningWith(runs, version) ?? []).map(({ files = "" }) => files);
+    const { settings: { version }, takers, history: { value }, meansLastRun } = this.#command;
+    const own = takers.flatMap(({ runs }) => runningWith(meansLastRun ? runs.slice(-1) : runs, version) ?? [])
+      .map(({ files = "" }) => files);
     return buildsOf(known, own, value?.files);
   }
 

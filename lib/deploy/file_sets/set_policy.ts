@@ -104,12 +104,23 @@ export function buildsOf(known: readonly KnownSet[], own: readonly string[], ret
   }));
 }
 
+type OwnRun = Pick<MarkedRun, "version" | "state"> & Partial<Pick<MarkedRun, "intent" | "isTakenBack">>;
+
+/**
+ * The runs that a host's version may come from, in order of preference: its last success, and then its last run. A later
+ * rollback or catch-up comes first even if it failed, because the version that it was leaving must not return by accident.
+ */
+export function ownRuns<Run extends OwnRun>(runs: readonly Run[]): Run[] {
+  const isOk = ({ state }: Run) => state === "ok";
+  const isDue = ({ intent, isTakenBack }: Run) =>
+    (intent === "rollback" || intent === "catch-up") && !isTakenBack;
+  return [runs.findLast((run) => isOk(run) || isDue(run)), runs.findLast(isOk), runs.at(-1)]
+    .flatMap((run) => run ?? []);
+}
+
 /** The run that tells which build of a payload a host is running, if it is running that payload. */
-export function runningWith<Run extends Pick<MarkedRun, "version" | "state">>(
-  runs: readonly Run[],
-  payload: string,
-): Run | undefined {
-  return [runs.findLast(({ state }) => state === "ok"), runs.at(-1)].find((run) => run?.version === payload);
+export function runningWith<Run extends OwnRun>(runs: readonly Run[], payload: string): Run | undefined {
+  return ownRuns(runs).find(({ version }) => version === payload);
 }
 
 export function firstOfEachSet<T extends { readonly set: FileSet }>(items: readonly T[]): T[] {

@@ -126,6 +126,13 @@ Deno.test("app restart does not clear the bad mark of a version that failed or w
   }
 });
 
+Deno.test("app restart doesn't deploy an earlier build in the name of one that failed", async () => {
+  const { fleet, hosts: [w1], refusal, release } = await start();
+  await release("v1", "-retain");
+  await fleet.failOn(w1, "v1", fleet.file("rebuilt"));
+  match(await refusal("-node=w1"), /^v1\S* failed, .* would release it again/);
+});
+
 Deno.test("app restart works on both groups after a rollback of one host", async () => {
   const { fleet, run, refusal, release, histories } = await start();
   for (const version of ["v1", "v2"]) await release(version, "-retain");

@@ -105,8 +105,9 @@ export class Site {
   async step(text: string): Promise<void> {
     const [head, ...words] = text.split(" ") as [string, ...string[]];
     const { world } = this;
-    const named = words.flatMap((name) => world.host(name) ?? []);
+    const named = words.filter((word) => !word.includes("=")).flatMap((name) => world.host(name) ?? []);
     if (head === "hosts") await world.start(0);
+    if (head === "up") this.#failing = /fail=(\S+)/.exec(text)?.[1];
     if (head === "hosts" || head === "up" || head === "lose") this.#boot(named, head === "lose");
     else if (head === "down") await this.#stop(named[0]!);
     else if (head === "prune") await this.#prune(named[0]!);
