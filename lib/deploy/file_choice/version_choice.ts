@@ -14,6 +14,7 @@ import type { Base, CommandUpload } from "../file_sets/command_upload.ts";
 import { type Build, buildsOf, runningWith } from "../file_sets/set_policy.ts";
 import type { LeaderContext } from "../fleet/leader_context.ts";
 import { fileFlags, filesText } from "../model/advised_command.ts";
+import type { PastRun } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import { identityOf, type VersionGroup } from "../model/version_identity.ts";
@@ -76,6 +77,7 @@ export class VersionChoice {
           : `No live member has the files of ${label}. Start a host that has them, or roll out with -file`,
       );
     }
+    this.#checkHalfDone(builds);
     if (named.length > 0) {
       const bases = builds.map((build) => this.#presentOf(build));
       return { ...await this.#keepFrom(bases, () => this.#severalBuildsText(builds)), isPromotion: true };
@@ -95,6 +97,28 @@ export class VersionChoice {
       ? { files, ...files === "" && { hasNoFiles: true } }
       : { files: "", someSet: files, ...obstacle };
     return { settings: { ...chosen, ...kept }, names, ids, isPromotion: true };
+  }
+
+  /**
+   * If a target failed to leave a build that another one still runs, the user may mean either build. No command is
+   * suggested, because keeping each host's build could pair it with the other build's secret.
+   */
+  #checkHalfDone(builds: readonly Build[]): void {
+    const { settings, takers } = this.#command;
+    const buildOf = (run: PastRun | undefined) => builds.find(({ ids }) => ids.includes(run?.files ?? ""));
+    const failed = takers.filter((host) => {
+      const present = presentRunOf(host);
+      const left = present?.version === settings.version ? buildOf(present) : undefined;
+      return left !== undefined && left !== buildOf(runningWith(host.runs, settings.version));
+    });
+    if (failed.length === 0 || builds.length === 1) return;
+    const hosts = listNames(failed.map(({ member }) => member));
+    const label = versionText(settings);
+    const where = groupsText(builds.map((build) => this.#presentOf(build)));
+    throw new Error(
+      `A rollback or catch-up failed on ${hosts}, so hosts run several builds of ${label}: ${where}. ` +
+        "Run 'serf doctor' and finish that first, or send all the files that you mean with -file",
+    );
   }
 
   /** Without `-keep-files`, a file that a target has must be named. Renaming a version's only file is fine. */
@@ -219,7 +243,8 @@ export class VersionChoice {
 
   #severalBuildsText(builds: readonly Build[]): string {
     const { settings, takers } = this.#command;
-    const running = builds.map((build) => this.#presentOf(build));
+    const preferred = builds.toSorted((a, b) => Number(a.isTakenBack) - Number(b.isTakenBack));
+    const running = preferred.map((build) => this.#presentOf(build));
     const lacking = takers.flatMap(({ member, runs }) => runningWith(runs, settings.version) ? [] : member);
     const newest = running[0]!;
     const problem = `Hosts run several builds of ${versionText(settings)}: ${groupsText(running)}. ` +
@@ -232,7 +257,7 @@ export class VersionChoice {
         this.#secrets.has(file)
       );
       if (hasSecret && newest.members.length === 0) return problem;
-      const members = [...this.#runnersOf(builds[0]!).slice(0, 1), ...lacking];
+      const members = [this.#runnerOf(preferred[0]!) ?? [], lacking].flat();
       return refusal(`give ${quoted(newest)} to the hosts that have none`, onlyOn(settings, members));
     }
     if (settings.retain) return refusal("keep them all and retain none", { retain: false });
@@ -279,15 +304,17 @@ export class VersionChoice {
     return { version, files: set.id, holder: members[0] ?? "", members };
   }
 
-  /** All hosts that run a build, whether or not they are targets. */
-  #runnersOf(build: Build): string[] {
+  /** A host that runs a build, preferably a target. */
+  #runnerOf(build: Build): string | undefined {
     const { settings: { version }, inquiry } = this.#command;
     const others = [...inquiry.answers].filter(([, { host }]) => {
       const runs = host?.runs.map((run) => ({ ...run, state: run.isOk ? "ok" : "failed" } as const));
       const run = runningWith(runs ?? [], version);
       return run !== undefined && build.ids.includes(run.files);
     });
-    return [...this.#presentOf(build).members, ...others.map(([member]) => member)];
+    // These runs don't tell a failed rollback from a failed rollout, so a host that works is the safer example.
+    const other = others.find(([, { host }]) => host!.runs.at(-1)!.isOk) ?? others[0];
+    return this.#presentOf(build).members[0] ?? other?.[0];
   }
 
   /** The distinct versions that last worked on the targets, or else that they last ran. */
@@ -347,7 +374,7 @@ function namesIn({ files }: { readonly files: readonly { readonly name: string }
   return files.map(({ name }) => name);
 }
 
-export function presentRunOf({ runs }: MemberHistory): MemberHistory["runs"][number] | undefined {
+export function presentRunOf({ runs }: MemberHistory): PastRun | undefined {
   return runs.findLast(({ state }) => state === "ok") ?? runs.at(-1);
 }
 

@@ -73,6 +73,7 @@ export interface Build {
   /** The set to deploy. */
   readonly set: SentSet;
   readonly ids: readonly string[];
+  readonly isTakenBack: boolean;
 }
 
 /**
@@ -101,6 +102,7 @@ export function buildsOf(known: readonly KnownSet[], own: readonly string[], ret
   return Array.from(Map.groupBy(meant, ({ build }) => build).values(), (same) => ({
     set: (same.find(({ set }) => set.id === retained) ?? same[0]!).set,
     ids: same.map(({ set }) => set.id),
+    isTakenBack: same.every(({ isTakenBack }) => isTakenBack),
   }));
 }
 

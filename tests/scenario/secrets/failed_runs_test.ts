@@ -1,5 +1,7 @@
 /** Which build a command without code gives a host whose last run failed. */
-import { playTo } from "./ends.ts";
+import { Site } from "../../lab/rollouts/secrets/site.ts";
+import { equal, match } from "../../support/assert.ts";
+import { endOf, playTo } from "./ends.ts";
 
 const FIRST = "hosts p1 p2; v1 app=a1 env=E1";
 const RETAINED = "hosts p1 p2; v1 R app=a1 env=E1";
@@ -23,7 +25,14 @@ const AFTER_ROLLBACK = [
   ["a build that has failed since doesn't count", `${REBUILT}; v1 app=bad @p2; v1`, BACK],
   ["nor does a payload that has failed since", `${RENAMED}; v3 app=bad @p2; v1 env=E2`, ROTATED],
   ["the secret that it was restoring goes with its build", `${FIRST}; v1 app=a2 env=E2; rb fail=p2; v1`, BACK],
-  ["a host that it did not reach keeps its build", `${FIRST}; v1 app=a2; rb fail=p1; v1`, "p1=v1[a1+E1] p2=v1[a2+E1] exit 0"],
+  ["a rollout is refused if another target has not gone back", `${FIRST}; v1 app=a2; rb fail=p1; v1`, "p1=v1[a1+E1] p2=v1[a2+E1] refused D"],
+  ["so is a secret", `${FIRST}; v1 app=a2 env=E2; rb fail=p1; v1 K env=E2`, "p1=v1[a1+E1] p2=v1[a2+E2] refused D"],
+  ["so is a rollout that includes a new host", `${FIRST}; v1 app=a2; rb fail=p1; up p3; v1`, "p1=v1[a1+E1] p2=v1[a2+E1] p3=none refused D"],
+  ["so is one after the host has missed that build's return", `${REBUILT}; down p2; v1 app=a2 env=E2; up p2; v1`, "p1=v1[a2+E2] p2=v1[a1+E1] refused D"],
+  ["a group that had no part in it keeps its own build", `${FIRST}; v1 app=b1 @p2; v1 app=a2 @p1; rb @p1 fail=p1; v1`, "p1=v1[a1+E1] p2=v1[b1+E1] exit 0"],
+  ["the advice gives a new host the build that it names", `${FIRST}; v1 app=a2; rb fail=p1; v1 app=a2 @p2; up p3; v1 @p3; paste`, "p1=v1[a1+E1] p2=v1[a2+E1] p3=v1[a2+E1] exit 0"],
+  ["repeating the rollout abandons it", `${FIRST}; v1 app=a2 env=E2; rb fail=p1; v1 app=a2 env=E2`, "p1=v1[a2+E2] p2=v1[a2+E2] exit 0"],
+  ["groups keep their own builds if it only restored a secret", `${FIRST}; v1 app=a2 @p2; v1 env=E2; rb fail=p1; v1`, "p1=v1[a1+E1] p2=v1[a2+E1] exit 0"],
   ["the rolled-back files can be sent again", `${REBUILT}; v1 app=a2`, "p1=v1[a2+E1] p2=v1[a2+E1] exit 0"],
   ["a secret can go with the rollback's payload", `${RENAMED}; v1 env=E2`, ROTATED],
   ["a secret under the rolled-back payload is redirected to the rollback's", `${RENAMED}; v2 env=E2; paste`, ROTATED],
@@ -51,3 +60,18 @@ const AFTER_REBUILD = [
 for (const [title, sequence, end] of AFTER_REBUILD) {
   Deno.test(`after a payload's new build has failed, ${title}`, async () => void await playTo(sequence, end));
 }
+
+Deno.test("after a failed rollback, the doctor says how to finish it, as the refusal promises", async () => {
+  const site = await Site.play(`${FIRST}; v1 app=a2 env=E2; rb fail=p1; v1`);
+  match(site.last.output, /failed on p1, .* Run 'serf doctor'/);
+  match((await site.type(["doctor"])).output, /serf rollback shop/);
+  await site.step("rb");
+  equal(endOf(site), BACK);
+});
+
+Deno.test("after a stopped rollback, the advice gives a new host the build that was not rolled back", async () => {
+  await playTo(
+    `${FIRST}; v1 app=a2; rb stop=1; up p3; v1; paste`,
+    "p1=v1[a1+E1] p2=v1[a2+E1] p3=v1[a1+E1] exit 0",
+  );
+});
