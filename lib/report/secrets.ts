@@ -28,11 +28,15 @@ export const SECRET_GROUP = objectOf({
   ),
   members: listOf(TEXT),
   sent: described(SENT, "Missing if no copy was sent to these hosts, or if the state is unknown."),
-}, ["sent"]);
+  isRolledBack: described(
+    FLAG,
+    "True if the hosts have missed a rollback of their version too. Otherwise missing.",
+  ),
+}, ["sent", "isRolledBack"]);
 export type SecretGroup = Of<typeof SECRET_GROUP>;
 
 /** One secret on one host. */
-export interface HostSecret extends Pick<SecretGroup, "file" | "state"> {
+export interface HostSecret extends Pick<SecretGroup, "file" | "state" | "isRolledBack"> {
   readonly member: string;
   readonly send?: HostSend | undefined;
 }
@@ -49,14 +53,16 @@ interface HostSend extends Pick<Sent, "to" | "by" | "from"> {
 
 export function groupSecrets(all: readonly HostSecret[], wallMs: number): SecretGroup[] {
   return Array.from(
-    Map.groupBy(all, ({ file, state, send }) => `${file} ${state} ${send?.id}`).values(),
+    Map.groupBy(all, ({ file, state, send, isRolledBack }) => `${file} ${state} ${send?.id} ${isRolledBack}`)
+      .values(),
     (same) => {
-      const { file, state, send } = same[0]!;
+      const { file, state, send, isRolledBack } = same[0]!;
       return {
         file,
         state,
         members: same.map(({ member }) => member),
         ...send && { sent: sentOf(send, wallMs) },
+        ...isRolledBack && { isRolledBack },
       };
     },
   );

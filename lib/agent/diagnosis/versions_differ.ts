@@ -128,7 +128,10 @@ function findingOf(
     others[0]!;
   const flags = ["-skip-current", ...retained ? ["-retain"] : []];
   const finish = newest.hasDefaultFiles ? rolloutCommand(flags, name, newest) : undefined;
-  const finishText = secretsAdvice(newest.cameWith, others.flatMap(({ members }) => members)) ??
+  const isRolledBack = secrets.some(({ isRolledBack, members }) =>
+    isRolledBack && members.includes(newest.members[0]!)
+  );
+  const finishText = secretsAdvice(newest.cameWith, others.flatMap(({ members }) => members), isRolledBack) ??
     (finish === undefined
       ? "To finish, repeat the rollout with -skip-current."
       : advise`To finish, run \`${finish}\`.`);
@@ -168,9 +171,14 @@ function buildLabel({ version, label, build }: RunGroup, all: readonly RunGroup[
 /**
  * A version that came with a new secret is not promoted without it, and the doctor cannot know the right file.
  * @param behind the hosts that lack the version.
+ * @param isRolledBack true if a rollback has undone that secret.
  */
-function secretsAdvice(cameWith: readonly SecretGroup[], behind: readonly string[]): string | undefined {
-  if (cameWith.some(({ sent }) => sent!.isUnfinished)) {
+function secretsAdvice(
+  cameWith: readonly SecretGroup[],
+  behind: readonly string[],
+  isRolledBack: boolean,
+): string | undefined {
+  if (isRolledBack || cameWith.some(({ sent }) => sent!.isUnfinished)) {
     return "To finish, repeat the rollout with the same files.";
   }
   const files = [...Map.groupBy(cameWith, ({ file }) => file)].filter(([, groups]) =>

@@ -14,7 +14,7 @@ import { awaitedText, sendingCommand } from "../model/secret_text.ts";
 import { DROPPED, type SecretCopy } from "../model/sends.ts";
 import { groupByVersion, identityOf } from "../model/version_identity.ts";
 import { groupsText, lastRunOf, quoted } from "../rollback/history.ts";
-import { keyIn, type Secrets, selects } from "../secrets/choice.ts";
+import { hasMissedRollback, keyIn, type Secrets, selects } from "../secrets/choice.ts";
 import { type Draft, editsOf, isRepeat, sendsOf, sharedWith } from "../secrets/new_sends.ts";
 import { type Command, namesVersion } from "./command.ts";
 import { checkGroups, checkPayload, checkPromotion, checkUnlisted } from "./refusals.ts";
@@ -166,6 +166,12 @@ export class FileChoice {
       );
     }
     if (shared !== undefined) return shared;
+    if (hasMissedRollback(secrets, editor, ENV_FILE)) {
+      throw new Error(
+        `This host has missed a change of ${ENV_FILE}, because a rollback of its version did not reach it. ` +
+          "Finish the rollback or, if there has been a rollout since, repeat the last rollout",
+      );
+    }
     const { awaited } = secrets.choose(editor);
     const command = sendingCommand(this.#asked.name, this.#asked, awaited, [self]);
     throw new Error(

@@ -117,7 +117,7 @@ export class VersionChoice {
     const where = groupsText(builds.map((build) => this.#presentOf(build)));
     throw new Error(
       `A rollback or catch-up failed on ${hosts}, so hosts run several builds of ${label}: ${where}. ` +
-        "Run 'serf doctor' and finish that first, or send all the files that you mean with -file",
+        "Send all the files that you mean with -file, or finish the rollback first",
     );
   }
 

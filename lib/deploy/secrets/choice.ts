@@ -207,6 +207,17 @@ export function isUndone({ undone }: Send, host: Pick<Recipient, "name" | "group
   return undone.some((to) => selects(to, host));
 }
 
+/**
+ * True if a rollback has undone the host's version and the secret that came with it, but has not reached the host.
+ * Rerunning that version would pair it with the earlier version's secret.
+ */
+export function hasMissedRollback({ sends }: Secrets, host: Recipient, file: string): boolean {
+  const last = host.runs.at(-1);
+  const used = last?.secrets.find((each) => each.file === file)?.send;
+  const send = sends.find(({ id }) => id === used);
+  return send?.kind === "release" && send.cameWith === last!.version && isUndone(send, host);
+}
+
 function copyIn(
   copies: readonly SecretCopy[],
   { file, key }: Pick<SecretUse, "file" | "key">,

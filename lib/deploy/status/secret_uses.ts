@@ -1,7 +1,7 @@
 /** Works out which secrets each host uses, for `serf deployed`. */
 import type { HostSecret } from "../../report/secrets.ts";
 import { DROPPED, type Send } from "../model/sends.ts";
-import { keyIn, type Recipient, type Secrets } from "../secrets/choice.ts";
+import { hasMissedRollback, keyIn, type Recipient, type Secrets } from "../secrets/choice.ts";
 import type { Inquiry } from "../secrets/inquiry.ts";
 import { selectorText } from "../secrets/selector.ts";
 
@@ -32,7 +32,9 @@ function usesOn(secrets: Secrets, host: Recipient): HostSecret[] {
     const newer = tried.find((each) => each.file === file && each.stamp > (send?.stamp ?? -1));
     if (newer !== undefined) return use("trying", newer);
     if (choice.awaited.includes(file)) return use("waiting", send);
-    if (last && keyIn(last, file) !== keyIn(choice, file)) return use("missed", send);
+    if (last && keyIn(last, file) !== keyIn(choice, file)) {
+      return { ...use("missed", send), isRolledBack: hasMissedRollback(secrets, host, file) };
+    }
     return last && send && send.key !== DROPPED ? use("current", send) : [];
   });
 }

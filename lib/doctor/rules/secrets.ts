@@ -83,7 +83,8 @@ export function missedSecrets({ facts: { deployments = [] } }: ReportIndex): Fin
       if (groups.length === 0) return [];
       const members = membersOf(groups);
       const flags = members.slice(0, NAMED_MAX).map(nodeFlag);
-      const command = run.command(flags);
+      const isRolledBack = groups.some((group) => group.isRolledBack);
+      const command = isRolledBack ? undefined : run.command(flags);
       const rest = command !== undefined && members.length > NAMED_MAX
         ? " Then run `serf doctor` again for the other hosts."
         : "";
@@ -96,7 +97,9 @@ export function missedSecrets({ facts: { deployments = [] } }: ReportIndex): Fin
             ? `${file} was ${sentText(sent)}, but ${subjectOf(members, "is", "are")} not up to date.`
             : `No copy of ${file} is meant for ${listNames(members)} any more.`
         ),
-        advice: (command === undefined
+        advice: (isRolledBack
+          ? "This version was rolled back too. Repeat that rollback or, if there has been a rollout since, the last rollout."
+          : command === undefined
           ? "Repeat the rollout that made the change, with the same files and the same hosts."
           : advise`Deploy the same version again, which applies the change: \`${command}\`.`) + rest,
         members,

@@ -60,6 +60,27 @@ after(
 );
 
 after(
+  "doctor: a host that has missed a rollback is not told to run the newer version with the older secret",
+  "hosts p1 p2; v1 app=a1 env=E1; v2 app=a2 env=E2; down p2; rb; up p2",
+  async (site) => {
+    const findings = await expectFindings(site, "secret-outdated p2", "versions-differ p2");
+    deepEqual(findings.flatMap(({ commands }) => commands), ["rollback shop"]);
+    await expectCure(site, "rollback shop", "p1=v1[a1+E1] p2=v1[a1+E1]");
+  },
+);
+
+after(
+  "doctor: a host that has missed a rollback and a later rollout is cured by repeating that rollout",
+  "hosts p1 p2; v1 app=a1 env=E1; v2 app=a2 env=E2; down p2; rb; v3 app=a3 env=E3; up p2",
+  async (site) => {
+    match((await site.type(["doctor"])).output, /if there has been a rollout since, the last rollout/);
+    await site.step("v3 app=a3 env=E3");
+    equal(site.state, "p1=v3[a3+E3] p2=v3[a3+E3]");
+    await expectFindings(site);
+  },
+);
+
+after(
   "doctor: a stopped rollout of a secret is reported until it is repeated",
   "hosts p1 p2; v1 R app=a1 env=E1; v1 env=E2 stop=1",
   async (site) => {

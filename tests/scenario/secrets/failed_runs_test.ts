@@ -1,6 +1,6 @@
 /** Which build a command without code gives a host whose last run failed. */
 import { Site } from "../../lab/rollouts/secrets/site.ts";
-import { equal, match } from "../../support/assert.ts";
+import { equal, match, ok } from "../../support/assert.ts";
 import { endOf, playTo } from "./ends.ts";
 
 const FIRST = "hosts p1 p2; v1 app=a1 env=E1";
@@ -61,12 +61,15 @@ for (const [title, sequence, end] of AFTER_REBUILD) {
   Deno.test(`after a payload's new build has failed, ${title}`, async () => void await playTo(sequence, end));
 }
 
-Deno.test("after a failed rollback, the doctor says how to finish it, as the refusal promises", async () => {
-  const site = await Site.play(`${FIRST}; v1 app=a2 env=E2; rb fail=p1; v1`);
-  match(site.last.output, /failed on p1, .* Run 'serf doctor'/);
-  match((await site.type(["doctor"])).output, /serf rollback shop/);
-  await site.step("rb");
-  equal(endOf(site), BACK);
+Deno.test("after a failed rollback, no refusal suggests a command that pairs code with another secret", async () => {
+  for (const command of ["v1", "v1 env=E2", "appenv p2 E3"]) {
+    const site = await Site.play(`${FIRST}; v1 app=a2 env=E2; rb fail=p1; ${command}`);
+    match(site.last.output, /finish the rollback/i);
+    ok(!site.last.output.includes("serf rollout"), site.last.output);
+    equal(site.state, "p1=v1[a1+E1] p2=v1[a2+E2]");
+    await site.step("rb");
+    equal(endOf(site), BACK);
+  }
 });
 
 Deno.test("after a stopped rollback, the advice gives a new host the build that was not rolled back", async () => {
