@@ -1,7 +1,12 @@
 /** Determines the state of an application process that runs under systemd. Does not require D-Bus. */
 import { attempt } from "../base/attempt.ts";
 import { parseJson } from "../base/json.ts";
-import { encodeProcessLine, type ProcessFacts, runningText } from "../app_contract/process_line.ts";
+import {
+  encodeProcessLine,
+  HELD_TEXT,
+  type ProcessFacts,
+  runningText,
+} from "../app_contract/process_line.ts";
 import { described, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Platform } from "../platform/platform.ts";
 import {
@@ -131,7 +136,7 @@ export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts 
   if (startedAtMs === undefined) {
     return stopped(
       nowMs,
-      records.isHeld && !isDisabled ? "is held until this host has caught up" : "has not been started",
+      records.isHeld && !isDisabled ? HELD_TEXT : "has not been started",
     );
   }
   const earlier = history === undefined ? "" : `. The previous process ${history}`;
@@ -161,6 +166,8 @@ export async function readRecords(
   service: string,
   platform: Pick<Platform, "runScript">,
 ): Promise<UnitRecords> {
+  // The hold ends after the worker has started. Check it first, so that a worker is never seen as neither.
+  const isHeld = modifiedAtMs(bootDirectory(service.replace(/-\w+$/, ""))) !== undefined;
   // systemd recreates this directory on each start. Check it first, so that any later exit shows up in the journal.
   const directory = attempt(() => Deno.lstatSync(`/run/${RUNTIME_PARENT}/${service}`));
   // The _PID field cannot be forged.
@@ -174,7 +181,7 @@ export async function readRecords(
     uid: directory?.uid ?? undefined,
     writtenAtMs: modifiedAtMs(`${UNIT_DIRECTORY}/${service}.service`),
     isDisabled: modifiedAtMs(bootLink(service)) === undefined,
-    isHeld: modifiedAtMs(bootDirectory(service.replace(/-\w+$/, ""))) !== undefined,
+    isHeld,
   };
 }
 

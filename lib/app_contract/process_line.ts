@@ -19,6 +19,9 @@ export type ProcessState = typeof PROCESS_STATES[number];
 
 export const PROCESS_LINE_START = "serf: the process ";
 
+/** The text for a stopped worker that will start once the host has caught up after a boot. */
+export const HELD_TEXT = "is held until this host has caught up";
+
 /** A rollout gives up on a process that has exited this many times without passing its health check. */
 export const CRASHES_MAX = 5;
 

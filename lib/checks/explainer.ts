@@ -5,7 +5,7 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { formatGoDuration } from "../base/go_duration.ts";
-import { decodeProcessLine, PROCESS_LINE_START } from "../app_contract/process_line.ts";
+import { decodeProcessLine, HELD_TEXT, PROCESS_LINE_START } from "../app_contract/process_line.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { Explanation } from "../report/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -30,7 +30,7 @@ type ExplainerPlatform = Pick<Platform, "clock" | "runScript">;
 export class Explainer {
   /** The result of the last run. */
   newest: Explanation | undefined = undefined;
-  /** The monotonic start time of the service's process. Defined only if the last run reported it as running. */
+  /** The monotonic start time of the service's process. Defined only if the last run reported it as running or held. */
   processStartedMs: number | undefined = undefined;
   /** The process's latest exits according to the last run, and when that run began. The times are monotonic. */
   processExits: { readonly atMs: readonly number[]; readonly askedMs: number } | undefined = undefined;
@@ -143,7 +143,8 @@ export class Explainer {
       lines: [PROCESS_LINE_START + process.text, ...lines.slice(-LINES_MAX, -1)].map(shortened),
       process: process.state,
     };
-    this.processStartedMs = process?.state === "running" ? clock.nowMs() - process.ageMs : undefined;
+    const isOnItsWay = process?.state === "running" || process?.text === HELD_TEXT;
+    this.processStartedMs = isOnItsWay ? clock.nowMs() - process.ageMs : undefined;
     const exitsMs = process?.exitAgesMs?.map((ageMs) => clock.nowMs() - ageMs);
     this.processExits = exitsMs && { atMs: exitsMs, askedMs: this.#beganMs };
     this.#onResult();

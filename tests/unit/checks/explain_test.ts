@@ -4,7 +4,7 @@ import { guestView, HIDDEN } from "../../../lib/base/guest_view.ts";
 import { statusText } from "../../../lib/cli/diagnostics/status_text.ts";
 import { REPORT } from "../../../lib/report/report.ts";
 import { ended, Host, WEB } from "./host.ts";
-import { encodeProcessLine } from "../../../lib/app_contract/process_line.ts";
+import { encodeProcessLine, HELD_TEXT } from "../../../lib/app_contract/process_line.ts";
 
 const TRACEBACK = ["Traceback (most recent call last):", '  File "/srv/shop/app.py"', "KeyError: 'URL'"];
 const LOG = "journalctl -u shop";
@@ -148,6 +148,7 @@ Deno.test("explain omits a line whose start was cut off, because it may end in a
 Deno.test("a failure is excused while a restarted process is starting, but not after a crash or for an old process", async () => {
   const cases = [
     [[processLine("running")], true],
+    [[processLine("stopped")], undefined],
     [[processLine("stopped"), processLine("running")], true],
     [["no process line", processLine("running")], true],
     [[processLine("exited"), processLine("running")], undefined],
@@ -174,6 +175,17 @@ Deno.test("a process that keeps restarting is excused for only a minute", async 
     await host.after(10_000);
   }
   deepEqual([excused[5], excused[7]], [true, undefined]);
+});
+
+Deno.test("a worker that is held after a boot counts as starting, for a minute", async () => {
+  const host = await failingHost();
+  const excused = [];
+  for (let i = 0; i < 8; i++) {
+    await print(host, encodeProcessLine({ state: "stopped", ageMs: 0, text: HELD_TEXT }));
+    excused.push(checkOf(host).isStarting);
+    await host.after(10_000);
+  }
+  deepEqual([excused[0], excused[5], excused[7]], [true, true, undefined]);
 });
 
 Deno.test("a restart is excused until the check passes, even if the service has crashed before", async () => {
