@@ -76,6 +76,13 @@ class DiskAgent {
     }
   }
 
+  /** Waits until the snapshot has the time of the last event. */
+  async writesLastEvent(): Promise<void> {
+    await eventually("the last event is written", PATIENCE_MS, async () => {
+      return (await this.disk.read("snapshot")).includes(`event-clock: ${this.eventTime - 1}\n`);
+    });
+  }
+
   /** Checks that the agent runs, with these tags and the acknowledged event clock. */
   async isWell(tags: Record<string, string>): Promise<void> {
     const [member] = await membersOf(OURS!, this.agent.rpc);
@@ -95,6 +102,8 @@ class DiskAgent {
       await this.acknowledges(1);
       return /^event-clock: [1-9]\d*\n/m.test(await this.disk.read("snapshot"));
     });
+    // A buffered line could otherwise take a new page before the disk is full, and leave room for all later lines.
+    if (this.isOurs) await this.writesLastEvent();
     await this.disk.fillPage("snapshot");
     await this.disk.fill();
     await this.acknowledges(EVENTS);
@@ -151,9 +160,7 @@ testDisk(
 
     // The agent is killed while the disk is full. The earlier content is intact, and the agent starts.
     await ours.acknowledges(1);
-    await eventually("it is written", PATIENCE_MS, async () => {
-      return (await ours.disk.read("snapshot")).includes(`event-clock: ${ours.eventTime - 1}\n`);
-    });
+    await ours.writesLastEvent();
     await ours.disk.fill();
     await ours.stop();
     await ours.start();
