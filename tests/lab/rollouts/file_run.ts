@@ -22,8 +22,8 @@ const SIZES = [0, 1, 300, 300, 5_000, 5_000, 5_000, 600_000];
 const NAMES = ["app", "config", "data"];
 const GROUPS = ["a", "b"];
 const PAYLOADS = ["v1", "v2", "v3"];
-/** Longer than the minute for which a run, a booting host and a forgotten offer wait. */
-const REST_MS = 100_000;
+/** Longer than the two minutes that a host may take to notice a missed secret, plus the run that follows. */
+const REST_MS = 140_000;
 
 export class FileRun {
   readonly world: World;
