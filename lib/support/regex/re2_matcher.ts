@@ -17,6 +17,11 @@ import {
  * between two texts, so the comparison with one text can take longer.
  */
 const MATCH_MS_MAX = 50;
+/**
+ * The time limit applies only beyond this many steps (instructions times characters), because on a slow machine, RE2's
+ * first use can exceed the limit by itself. This is less than half the work that a single text can cause.
+ */
+const UNTIMED_STEPS = 1_000_000;
 
 type Done = Parameters<RegexMatcher["matches"]>[2];
 
@@ -55,8 +60,10 @@ export class Re2Matcher implements RegexMatcher {
 function matchAll(expressions: Expressions, expression: string, texts: readonly string[]): boolean[] {
   const compiled = expressions.compile(expression, expression);
   const results = new Map<string, boolean>();
+  let steps = 0;
   for (const text of new Set(texts)) {
-    if (results.size > 0 && expressions.elapsedMs() > MATCH_MS_MAX) {
+    steps += compiled.programSize() * (text.length + 1);
+    if (results.size > 0 && steps > UNTIMED_STEPS && expressions.elapsedMs() > MATCH_MS_MAX) {
       throw new Error("the expression takes too much time");
     }
     results.set(text, compiled.matcher(text).find());

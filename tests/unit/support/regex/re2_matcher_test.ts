@@ -89,6 +89,10 @@ Deno.test("Re2Matcher: after a slow expression all expressions are rejected for 
   deepEqual(await match("a+", "a", matcher), [true, undefined]);
 });
 
+/** Together, these are enough work for the time limit to apply. */
+const LARGE = "^b[a-z]{0,200}$";
+const ZONES = Array.from({ length: 1_000 }, (_, index) => `zone${index}`);
+
 function matchAll(matcher: Re2Matcher, expression: string, texts: string[]) {
   return new Promise((resolve) =>
     matcher.matches(expression, texts, (matched, fault) => resolve(fault ?? matched))
@@ -99,15 +103,24 @@ Deno.test("Re2Matcher: time during which the process is paused does not count to
   let nowMs = 0;
   const matcher = new Re2Matcher({ nowMs: () => nowMs += 5_000, cpuMs: () => 0 });
   for (let round = 0; round < 3; round++) {
-    deepEqual(await matchAll(matcher, "^b$", ["a", "b", "c"]), [false, true, false]);
+    deepEqual(await matchAll(matcher, LARGE, ZONES), ZONES.map(() => false));
   }
 });
 
 Deno.test("Re2Matcher aborts an expression that takes too long, and evaluates identical texts only once", async () => {
   let nowMs = 0;
   const slow = () => new Re2Matcher({ nowMs: () => nowMs += 10, cpuMs: () => nowMs });
-  const names = Array.from({ length: 100 }, (_, index) => `zone${index}`);
-  equal(await matchAll(slow(), "^b$", names), "the expression takes too much time");
-  const zones = names.map((_, index) => index % 2 === 0 ? "a" : "b");
-  deepEqual(await matchAll(slow(), "^b$", zones), zones.map((zone) => zone === "b"));
+  equal(await matchAll(slow(), LARGE, ZONES), "the expression takes too much time");
+  const zones = ZONES.map((_, index) => index % 2 === 0 ? "zone1000" : "boston");
+  deepEqual(await matchAll(slow(), LARGE, zones), zones.map((zone) => zone === "boston"));
+});
+
+Deno.test("Re2Matcher evaluates a short filter for 1,000 hosts, however slow the machine is", async () => {
+  let nowMs = 0;
+  const matcher = new Re2Matcher({ nowMs: () => nowMs += 100, cpuMs: () => nowMs });
+  const names = Array.from({ length: 1_000 }, (_, index) => `web${index}.eu.example.com`);
+  deepEqual(
+    await matchAll(matcher, "^(web1|web2)[.]eu", names),
+    names.map((_, index) => index === 1 || index === 2),
+  );
 });
