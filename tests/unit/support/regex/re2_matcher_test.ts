@@ -103,7 +103,7 @@ Deno.test("Re2Matcher: time during which the process is paused does not count to
   let nowMs = 0;
   const matcher = new Re2Matcher({ nowMs: () => nowMs += 5_000, cpuMs: () => 0 });
   for (let round = 0; round < 3; round++) {
-    deepEqual(await matchAll(matcher, LARGE, ZONES), ZONES.map(() => false));
+    deepEqual(await matchAll(matcher, LARGE, [...ZONES, "b"]), [...ZONES.map(() => false), true]);
   }
 });
 
